@@ -27,7 +27,7 @@ file(GLOB types CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src src/types/*)
 set(BASE_FOLDERS base memory store_protocol resp)
 set(DATA_FOLDERS compression tier keyspace ${types} rdb)
 set(SERVER_FOLDERS io config metrics acl shard search command_api peer clients server_state executor net persist
-    replication settings store cluster archive search_service script commands http sentinel main)
+    replication settings store cluster archive search_service script commands http sentinel cli main)
 cobnut_product_files(BASE_FILES ${BASE_FOLDERS})
 cobnut_product_files(DATA_FILES ${DATA_FOLDERS})
 cobnut_product_files(SERVER_FILES ${SERVER_FOLDERS})

@@ -38,7 +38,7 @@ MODE ?= external
 # The directories of the git clones with the suites for JSON, Bloom filters and search: redis-compat/README.md.
 CLONES ?=
 
-# The release that `make old-binary` and `make upgrades` build. OPTIMISED=yes gives it the flags of its own release build.
+# The release that `make old-binary` builds. OPTIMISED=yes gives it, and that of `make upgrades`, the flags of its own release build.
 VERSION ?=
 OPTIMISED ?=
 
@@ -290,32 +290,23 @@ compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNI
 	@test -n "$(UNITS)" -o "$(MODE)" != external || tests/run http prometheus key_arrivals \
 	    browser browser_cluster browser_keys browser_health browser_health_phone
 
-# Each entry is a suite with those of its scenarios that run a release beside this server. The lists with a version
-# have the scenarios that are about what that release lacks, or does in another way.
-UPGRADES = "backups upgrade upgrade_no_log record_of_old_release" "compaction upgrade rollback" "maps origin_at_replicas" \
-  "search aggregations_beside_previous_release" \
-  "stores released_version_sqlite half_upgraded_postgres half_upgraded_mysql" $(UPGRADES_$(UPGRADE_FROM))
-UPGRADES_OF_SEARCH_BOX = "search profile_beside_previous_release synonyms_and_old_replica search_box_and_old_master" \
-  "types suggestions_old_release suggestions_old_target"
-UPGRADES_OF_OUTBOXES = "stores released_log_sqlite released_dump_sqlite released_fence_sqlite released_fence_postgres \
-  released_fence_mysql half_upgraded_related_postgres half_upgraded_related_mysql"
-UPGRADES_0.4.0 = $(UPGRADES_OF_SEARCH_BOX) "stores deleted_row_released_sqlite"
-UPGRADES_0.5.0 = $(UPGRADES_OF_SEARCH_BOX) $(UPGRADES_OF_OUTBOXES)
-UPGRADES_0.6.0 = $(UPGRADES_OF_OUTBOXES) "compaction disk_filled_by_old_release" "archive upgrade" "failover upgrade upgrade_to_a_secret" \
-  "stores half_upgraded_increments_postgres half_upgraded_increments_mysql" "mirror half_upgraded"
-UPGRADES_0.7.0 = "archive upgrade" "failover upgrade upgrade_to_a_secret" "listpacks earlier_release" \
-  "stores prices_after_upgrade_sqlite prices_after_upgrade_postgres prices_after_upgrade_mysql"
-UPGRADE_FROM = $(or $(VERSION),$(shell tail -n 1 tools/releases.txt | cut -d ' ' -f 1))
+# Each entry is a suite with those of its scenarios that run the last release beside this server.
+UPGRADES = "archive upgrade" "backups upgrade upgrade_no_log record_of_old_release" "compaction upgrade rollback" \
+  "failover upgrade upgrade_to_a_secret" "listpacks earlier_release" "maps origin_at_replicas" \
+  "search aggregations_beside_previous_release synonyms_beside_previous_release" \
+  "stores released_version_sqlite half_upgraded_postgres half_upgraded_mysql prices_after_upgrade_sqlite \
+  prices_after_upgrade_postgres prices_after_upgrade_mysql"
+UPGRADE_FROM = $(shell tail -n 1 tools/releases.txt | cut -d ' ' -f 1)
 
-upgrades:       ## the last release, or VERSION=0.5.0, beside this server; then that release's own scenarios against this server
+upgrades:       ## the last release beside this server; then that release's own scenarios against this server
 	@$(OLD_BINARY) $(UPGRADE_FROM)
 	@tools/setup run check
 	@$(CONFIGURE_TESTS)
 	@$(call BUILD,build,$(if $(filter build/cobnut,$(PROGRAM)),programs) preloads note_server)
 	@old=$$($(OLD_BINARY) $(UPGRADE_FROM)); failed=; for scenarios in $(UPGRADES); do \
 	  tests/run $$scenarios --binary "$(PROGRAM)" --old-binary "$$old" || failed="$$failed $${scenarios%% *}"; done; \
-	  test ! -f tests/releases/$(UPGRADE_FROM).txt || python3 -m tests.releases.run $(UPGRADE_FROM) --binary "$(PROGRAM)" \
-	    $(TESTS) || failed="$$failed those-of-$(UPGRADE_FROM)"; \
+	  python3 -m tests.releases.run $(UPGRADE_FROM) --binary "$(PROGRAM)" $(TESTS) \
+	    || failed="$$failed those-of-$(UPGRADE_FROM)"; \
 	  test -z "$$failed" || { echo "These suites have failed:$$failed" >&2; exit 1; }
 
 peer-files:     ## files with every type from another server, and back; PEER=/path/to/redis-server or valkey-server
@@ -358,11 +349,12 @@ arm64-package: arm64-configure ## cross-build a Debian package for arm64, in bui
 
 arm64-configure:
 	@tools/setup run arm64 package
+	@tools/arm64/compiler $(ARM64)/compiler
 	@tools/arm64/sysroot $(ARM64)/sysroot
 	@$(CMAKE) -B $(ARM64) --toolchain tools/arm64/toolchain.cmake -DCMAKE_SYSROOT="$(abspath $(ARM64))/sysroot" \
 	  -DCMAKE_BUILD_TYPE=$(if $(ARM64_FLAGS),None,Release) -DCMAKE_CXX_FLAGS="$(ARM64_FLAGS)" \
 	  -DX86_SERVER="$(abspath $(PROGRAM))"
 
 arm64-package-files:
-	@CC=aarch64-linux-gnu-gcc SYSROOT="$(abspath $(ARM64))/sysroot" dpkg-architecture -a arm64 -c \
+	@CC="$(abspath $(ARM64))/compiler/bin/aarch64-conda-linux-gnu-gcc" SYSROOT="$(abspath $(ARM64))/sysroot" dpkg-architecture -a arm64 -c \
 	  $(MAKE) --no-print-directory package-files PROGRAM=$(ARM64)/cobnut

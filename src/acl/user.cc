@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "acl/node_user.h"
+#include "base/format.h"
 #include "base/hmac.h"
 #include "base/quoting.h"
+#include "base/text.h"
 
 namespace cobnut::acl {
 namespace {
@@ -24,7 +26,7 @@ constexpr Bytes kWrongHash =
 constexpr Bytes kPasswordSigns = "><#!";
 
 Error too_many_rules() {
-  return Error{"The rules of a user may take at most " + std::to_string(kRulesBytesMax) + " bytes"};
+  return Error{formatted("The rules of a user may take at most {} bytes", kRulesBytesMax)};
 }
 
 // The rule for an error. Without secrets it ends at the sign of a password, also in a selector.
@@ -69,14 +71,7 @@ Bytes name_error(Bytes name) {
   return is_one_word(name) ? Bytes() : "Usernames can't contain spaces or null characters";
 }
 
-std::vector<Bytes> rule_words(Bytes line) {
-  std::vector<Bytes> words;
-  for (size_t begin = 0, end = 0; begin < line.size(); begin = end + 1) {
-    for (end = begin; end < line.size() && !is_space(line[end]);) end++;
-    if (end > begin) words.push_back(line.substr(begin, end - begin));
-  }
-  return words;
-}
+std::vector<Bytes> rule_words(Bytes line) { return split_words<Bytes>(line, kSpaceCharacters); }
 
 User User::initial(Bytes password) {
   User user(kDefaultUser, true);

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 
+#include "base/format.h"
+#include "base/text_file.h"
+
 namespace cobnut::acl {
 namespace {
 
 constexpr size_t kProblemsToldMax = 100;  // a file of another kind has one in each line
 constexpr size_t kNameShownMax = 64;      // bytes
-constexpr Bytes kUtf8Mark = "\xef\xbb\xbf";
 constexpr Bytes kNoBreakSpace = "\u00a0";
 
 // A lone CR ends a line too. Otherwise a comment could hide the users after it.
@@ -21,6 +23,7 @@ Bytes take_line(Bytes& text) {
 // What an editor or the habits of another format have done to an aclfile's line, or nothing.
 Bytes slip_in_line(Bytes line, std::span<const Bytes> words) {
   if (words.size() < 2 || !equal_ignore_case(words[0], "user")) {
+    if (line.find('\0') != Bytes::npos) return kHoldsZeroBytes;
     return line.find(kNoBreakSpace) != Bytes::npos
                ? "it has a no-break space (U+00A0): type a plain blank"
                : "a line has the form: user NAME RULES...";
@@ -36,7 +39,7 @@ Status change_user(UserList& users, Bytes name, std::span<const Bytes> rules,
   if (const Bytes wrong = name_error(name); !wrong.empty()) return Error{std::string(wrong)};
   const auto old = users.find(name);
   if (old == users.end() && users.size() >= kUsersMax)
-    return Error{"There may be at most " + std::to_string(kUsersMax) + " users"};
+    return Error{formatted("There may be at most {} users", kUsersMax)};
   const User fresh(name, context.all_channels);
   Result<User> changed =
       (old == users.end() ? fresh : *old->second).with_rules(rules, context, shows_secrets);
@@ -62,15 +65,15 @@ void UserReader::add(Bytes name, std::span<const Bytes> rules, const std::string
   if (!changed.ok()) fail(place, changed.error());
 }
 
-void UserReader::add_file(Bytes text, const std::string& path) {
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
-    return fail(path, "is written in UTF-16: save it as UTF-8");
-  if (text.starts_with(kUtf8Mark)) text.remove_prefix(kUtf8Mark.size());
+void UserReader::add_file(Bytes bytes, const std::string& path) {
+  Result<std::string> decoded = decode_text_file(bytes);
+  if (!decoded) return fail(path, decoded.error());
+  Bytes text = *decoded;
   for (size_t number = 1; !text.empty(); number++) {
     const Bytes line = take_line(text);
     const std::vector<Bytes> words = rule_words(line);
     if (words.empty() || words[0].starts_with('#')) continue;
-    const std::string place = path + ":" + std::to_string(number);
+    const std::string place = formatted("{}:{}", path, number);
     if (const Bytes slip = slip_in_line(line, words); !slip.empty()) {
       fail(place, slip);
     } else {
@@ -87,7 +90,7 @@ void UserReader::fail(const std::string& place, Bytes why) {
 Result<UserList> UserReader::finish() {
   if (problem_count_ == 0) return std::move(users_);
   if (problem_count_ > kProblemsToldMax)
-    problems_ += "\n... and " + std::to_string(problem_count_ - kProblemsToldMax) + " more";
+    problems_ += formatted("\n... and {} more", problem_count_ - kProblemsToldMax);
   return Error{problems_};
 }
 

@@ -26,7 +26,7 @@ class UserReader {
   // Each error message starts with `place`: "users.acl:3: user alice".
   void add(Bytes name, std::span<const Bytes> rules, const std::string& place);
   // Reads an aclfile. Lines that are empty or begin with '#' are skipped.
-  void add_file(Bytes text, const std::string& path);
+  void add_file(Bytes bytes, const std::string& path);
   // The error has a line for each problem, and no password.
   Result<UserList> finish();
 

@@ -59,9 +59,9 @@ Status ArchiveSwitch::start() {
   publish_store_rights();
   mark_copy();
   if (store_rights() == StoreRights::kNone) {
-    log::warning("archive", "%s", kCopyWritesNoStore);
+    log::warning("archive", "{}", kCopyWritesNoStore);
   } else if (const ArchiveStats now = stats(); now.state == ArchiveState::kCopy) {
-    log::warning("archive", "%s", now.error.c_str());
+    log::warning("archive", "{}", now.error);
   }
   return Ok{};
 }
@@ -100,7 +100,7 @@ void ArchiveSwitch::watch_origin() {
   origin_watch_ = std::make_unique<OriginWatch>(server_, standing_, *origin,
                                                 place_to_watch(*origin, server_.options.current()));
   if (const Status started = origin_watch_->start(); !started.ok())
-    log::warning("archive", "cannot watch the original's archive: %s", started.error().c_str());
+    log::warning("archive", "cannot watch the original's archive: {}", started.error());
 }
 
 // The mutex keeps a tick from publishing what ARCHIVE AS has just changed.
@@ -129,7 +129,7 @@ void ArchiveSwitch::follow_options() {
   is_retiring_ = false;
   replace_archiver();
   if (const Status started = start(); !started.ok())
-    log::warning("archive", "the archive cannot start: %s", started.error().c_str());
+    log::warning("archive", "the archive cannot start: {}", started.error());
 }
 
 void ArchiveSwitch::begin_stop() {

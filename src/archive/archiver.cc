@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "archive/writer/pruner.h"
+#include "base/backoff.h"
 #include "base/log.h"
 #include "config/durations.h"
 #include "executor/locks/shard_guard.h"
@@ -16,8 +17,6 @@ namespace cobnut::archive {
 namespace {
 
 constexpr int64_t kStopMostMs = 10'000, kHurriedStopMostMs = 2000;
-// After a failure, the pause before the next history doubles within these bounds.
-constexpr int64_t kNextHistoryLeastMs = 1000, kNextHistoryMostMs = 60'000;
 constexpr char kUnarchivedMaster[] =
     "nothing is archived, because only a master sends: give the master this archive-url";
 
@@ -97,8 +96,8 @@ void Archiver::follow_keep(int64_t wanted_ms) {
   if (wanted_ms < present_ms && std::exchange(shorter_keep_ms_, wanted_ms) != wanted_ms) {
     const int64_t delay_ms = std::min(present_ms, kDayMs);
     shorter_keep_due_ms_ = now_ms + delay_ms;
-    log::warning("archive", "the shorter archive-keep takes effect in %s, or with ARCHIVE PRUNE",
-                 duration_text(delay_ms).c_str());
+    log::warning("archive", "the shorter archive-keep takes effect in {}, or with ARCHIVE PRUNE",
+                 duration_text(delay_ms));
   }
   if (wanted_ms < present_ms && now_ms < shorter_keep_due_ms_ && !is_ordered) return;
   shorter_keep_ms_ = 0;
@@ -115,7 +114,7 @@ void Archiver::watch_master() {
   if (!is_unarchived || unarchived_since_ms_ == 0) unarchived_since_ms_ = now_ms;
   const bool is_sure = now_ms - unarchived_since_ms_ >= kPatienceMs;
   if (!has_unarchived_master_.exchange(is_sure) && is_sure)
-    log::warning("archive", "%s", kUnarchivedMaster);
+    log::warning("archive", "{}", kUnarchivedMaster);
 }
 
 // A replica cannot tell when its master has archived these files' changes, so it holds none.
@@ -226,15 +225,15 @@ ArchiveStats Archiver::stats() const {
 // ---- the archive's thread
 
 void Archiver::run() {
-  int64_t backoff_ms = 0;
+  Backoff backoff_ms(1000, 60'000);  // before the next history, after a failure
   while (thread_.wait_for_work([this] { return live() != nullptr; })) {
     const std::shared_ptr<LiveHistory> current = live();
     Result<bool> written = write_history(*current);
     close_history(*current, written);
     if (!written.ok() && !thread_.is_stopping()) health_.fail(Health::kHistory, written.error());
-    backoff_ms = std::clamp(current->archived() ? 0 : 2 * backoff_ms, kNextHistoryLeastMs,
-                            kNextHistoryMostMs);
-    next_history_ms_.store(written.ok() ? 0 : monotonic_clock_ms() + backoff_ms);
+    if (current->archived()) backoff_ms.reset();
+    backoff_ms.grow();
+    next_history_ms_.store(written.ok() ? 0 : monotonic_clock_ms() + backoff_ms.pause());
     const MutexLock lock(mutex_);
     live_.reset();
   }
@@ -247,16 +246,16 @@ void Archiver::close_history(LiveHistory& live, const Result<bool>& written) {
   if (live.update().end_reason == EndReason::kStopped && is_exiting()) {
     live.tail().release_cuts();
     if (cause.empty()) return;
-    log::warning("archive", "the history %s lacks its last changes until the next start: %s",
-                 live.name().c_str(), cause.c_str());
+    log::warning("archive", "the history {} lacks its last changes until the next start: {}",
+                 live.name(), cause);
     return;
   }
   live.tail().release_all();
   if (cause.empty()) return;
   health_.gaps++;
   health_.has_counted_gap.store(true);
-  log::warning("archive", "the history %s ends, and a gap follows until the next base: %s",
-               live.name().c_str(), cause.c_str());
+  log::warning("archive", "the history {} ends, and a gap follows until the next base: {}",
+               live.name(), cause);
 }
 
 // Returns false if this server was not admitted, and has sent nothing.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/descriptor.h"
+#include "base/format.h"
 #include "base/mutex.h"
 #include "base/numbers.h"
 #include "config/options.h"
@@ -102,8 +103,7 @@ class ChildBucket final : public Bucket {
     if (is_cancelled()) return failure(kTransferCancelled);
     const std::optional<int> status = end_child();
     if (error == EAGAIN)
-      return failure("cobnut-store has not answered for " + to_text(kChildSilenceSecondsMax) +
-                     " s");
+      return failure(formatted("cobnut-store has not answered for {} s", kChildSilenceSecondsMax));
     if (error == EPIPE && status) return failure(describe_child_end(*status));
     return failure(errno_error("cannot talk to cobnut-store", error).message);
   }

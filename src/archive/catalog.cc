@@ -145,13 +145,6 @@ std::vector<PieceRun> stream_after(const Base& base, const History& history) {
   return runs;
 }
 
-PieceSet pieces_from(const Base& base, const History& history) {
-  PieceSet pieces;
-  pieces.add(base);
-  pieces.add_from({{history.name, Series::Kind::kStream}, base.next_stream_piece});
-  return pieces;
-}
-
 Result<Base> read_base(Bucket& bucket, const BaseId& id) {
   auto object = bucket.get(id.name());
   RETURN_IF_ERROR(object);
@@ -177,12 +170,9 @@ Status ListedPieces::add(Bucket& bucket, const std::string& directory) {
 
 std::optional<PieceId> ListedPieces::first_missing(const Base& base, const History& history) const {
   for (const auto& [name, file] : base.files) {
-    if (std::optional<PieceId> id = all.first_missing(file)) return id;
+    if (std::optional<PieceId> id = all.first_missing(file.runs)) return id;
   }
-  for (const PieceRun& run : stream_after(base, history)) {
-    if (std::optional<PieceId> id = all.first_missing(run)) return id;
-  }
-  return std::nullopt;
+  return all.first_missing(stream_after(base, history));
 }
 
 }  // namespace cobnut::archive

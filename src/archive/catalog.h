@@ -59,8 +59,6 @@ Result<Base> read_base(Bucket& bucket, const BaseId& id);
 // Returns the pieces that follow the base's files, as far as the manifest counts them. The last run
 // is the history's own, and may be empty.
 std::vector<PieceRun> stream_after(const Base& base, const History& history);
-// Returns the pieces of this base, and all pieces of the stream that may follow it.
-PieceSet pieces_from(const Base& base, const History& history);
 
 // The pieces that a listing of the bucket has found. An empty object counts as a missing one.
 struct ListedPieces {

@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <utility>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "base/yield.h"
 #include "command_api/changes/record_head.h"
@@ -40,11 +40,11 @@ Status FileScanner::open(aof::LogTail& tail, aof::FileName name, uint64_t size_m
 
 Status FileScanner::take(int file, aof::FileName name, uint64_t size_max) {
   close();
-  file_ = file;
+  file_.reset(file);
   name_ = name;
   struct stat about {};
   char bytes[aof::FileHeader::kBytes];
-  if (fstat(file_, &about) != 0 || pread(file_, bytes, sizeof bytes, 0) != sizeof bytes)
+  if (fstat(file, &about) != 0 || pread(file, bytes, sizeof bytes, 0) != sizeof bytes)
     return damage_at(0);
   size_ = size_max == UINT64_MAX ? static_cast<uint64_t>(about.st_size) : size_max;
   Result<aof::FileHeader> decoded = aof::decode_file_header({bytes, sizeof bytes});
@@ -54,7 +54,7 @@ Status FileScanner::take(int file, aof::FileName name, uint64_t size_max) {
 }
 
 void FileScanner::close() {
-  if (file_ >= 0) ::close(std::exchange(file_, -1));
+  file_.reset();
   buffer_begin_ = buffer_end_ = 0;
 }
 
@@ -67,7 +67,7 @@ Result<Bytes> FileScanner::read(uint64_t offset, uint64_t size) {
     const uint64_t step = std::min(kReadStepBytes, Piece::kBytesMax - filled);
     buffer_.reserve(Piece::kBytesMax);
     buffer_.resize(std::max(buffer_.size(), filled + step));
-    const ssize_t got = pread(file_, &buffer_[filled], step, static_cast<off_t>(buffer_end_));
+    const ssize_t got = pread(file_.get(), &buffer_[filled], step, static_cast<off_t>(buffer_end_));
     if (got <= 0) return damage_at(buffer_end_);
     buffer_end_ += static_cast<uint64_t>(got);
     yield_core();
@@ -146,8 +146,8 @@ Status FileScanner::scan_copies(uint64_t begin, const aof::FrameHeader& frame, F
 
 Error FileScanner::damage_at(uint64_t offset) {
   has_found_damage_ = true;
-  return Error{"the AOF file " + aof::file_name(name_.number, name_.kind) +
-               " is damaged or unreadable at byte " + std::to_string(offset)};
+  return Error{formatted("the AOF file {} is damaged or unreadable at byte {}",
+                         aof::file_name(name_.number, name_.kind), offset)};
 }
 
 }  // namespace cobnut::archive

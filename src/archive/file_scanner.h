@@ -9,6 +9,7 @@
 
 #include "archive/format/objects.h"
 #include "archive/format/running_sum.h"
+#include "base/descriptor.h"
 #include "persist/aof/reader/log_reader.h"
 
 namespace cobnut::archive {
@@ -23,11 +24,6 @@ class FileScanner {
     std::vector<Flush> flushes;
     aof::CompactionEnd compaction;  // This is the last one that ends in them, or it is empty.
   };
-
-  FileScanner() = default;
-  ~FileScanner() { close(); }
-  FileScanner(const FileScanner&) = delete;
-  FileScanner& operator=(const FileScanner&) = delete;
 
   // If `size_max` is given, the scanner takes it for the size of the file, and scans no later
   // frame.
@@ -51,7 +47,7 @@ class FileScanner {
   Error damage_at(uint64_t offset);
 
   RunningSum sum_;
-  int file_ = -1;
+  Descriptor file_;
   aof::FileName name_;
   aof::FileHeader header_;
   uint64_t size_ = 0;

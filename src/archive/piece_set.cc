@@ -35,8 +35,8 @@ std::optional<PieceId> PieceSet::first_missing(const PieceRun& run) const {
   return id.number - run.first.number < run.count ? std::optional(id) : std::nullopt;
 }
 
-std::optional<PieceId> PieceSet::first_missing(const ArchivedFile& file) const {
-  for (const PieceRun& run : file.runs) {
+std::optional<PieceId> PieceSet::first_missing(const std::vector<PieceRun>& runs) const {
+  for (const PieceRun& run : runs) {
     if (std::optional<PieceId> id = first_missing(run)) return id;
   }
   return std::nullopt;

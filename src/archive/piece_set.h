@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "archive/format/objects.h"
 
@@ -19,7 +20,7 @@ class PieceSet {
 
   // Each returns the first piece of its argument that the set lacks.
   std::optional<PieceId> first_missing(const PieceRun& run) const;
-  std::optional<PieceId> first_missing(const ArchivedFile& file) const;
+  std::optional<PieceId> first_missing(const std::vector<PieceRun>& runs) const;
   bool contains(const PieceId& id) const { return !first_missing(PieceRun{id, 1}); }
 
   // Each entry maps the first piece of a range to the number after its last piece.

@@ -10,9 +10,9 @@
 #include "archive/owner/owner_watch.h"
 #include "archive/reader/backup.h"
 #include "archive/reader/download.h"
-#include "archive/reader/unfinished_log.h"
 #include "archive/shard_bucket.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "persist/aof/files/log_backup.h"
 
@@ -79,12 +79,10 @@ Result<int64_t> download_from_any_base(const RestoreRequest& request, Choice cho
 }
 
 std::string shortfall(const Choice& choice, int64_t reached_ms) {
-  char seconds[32];
-  snprintf(seconds, sizeof seconds, "%.3f",
-           static_cast<double>(choice.time_ms - reached_ms) / 1000);
-  return "the history ends before " + utc_text(choice.time_ms) +
-         (choice.time_ms > wall_clock_ms() ? ", which is in the future" : "") + ". It reaches " +
-         utc_text(reached_ms) + ", which is " + seconds + " s earlier";
+  return formatted("the history ends before {}{}. It reaches {}, which is {:.3f} s earlier",
+                   utc_text(choice.time_ms),
+                   choice.time_ms > wall_clock_ms() ? ", which is in the future" : "",
+                   utc_text(reached_ms), static_cast<double>(choice.time_ms - reached_ms) / 1000);
 }
 
 // `original` is the shard that has the chosen slots now.

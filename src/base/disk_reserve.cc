@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <string>
 
+#include "base/format.h"
+
 namespace cobnut {
 
 uint64_t free_disk_of(int file) {
@@ -30,8 +32,9 @@ Status DiskReserve::admit(int file, uint64_t size, uint64_t more) const {
   const uint64_t spare = free - std::min(free, min_free_bytes);
   if (spare >= more + std::min(grown, min_free_bytes)) return Ok{};
   if (has_refused != nullptr) has_refused->store(true);
-  return Error{"the disk has only " + std::to_string(free >> 20) +
-               " MiB free, and the data log needs its reserve (min-free-disk)"};
+  return Error{
+      formatted("the disk has only {} MiB free, and the data log needs its reserve (min-free-disk)",
+                free >> 20)};
 }
 
 }  // namespace cobnut

@@ -1,14 +1,17 @@
 #include "base/files.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <climits>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <memory>
 
 #include "base/descriptor.h"
 
@@ -28,6 +31,26 @@ std::string first_word_in(const std::string& path) {
   std::string word;
   std::ifstream(path) >> word;
   return word;
+}
+
+int read_whole_file(FILE* file, size_t bytes_max, std::string& content) {
+  struct stat about {};
+  if (fstat(fileno(file), &about) != 0) return errno;
+  const size_t known = S_ISREG(about.st_mode) ? static_cast<size_t>(about.st_size) : 0;
+  if (known > bytes_max) return EFBIG;
+  size_t size = 0;
+  do {  // Pipes and the files of /proc have no known size.
+    content.resize(std::max(known + 1, size + BUFSIZ));
+    size += fread(content.data() + size, 1, content.size() - size, file);
+    if (size > bytes_max) return EFBIG;
+  } while (size == content.size());
+  content.resize(size);
+  return ferror(file) != 0 ? errno : 0;
+}
+
+int read_whole_file(const std::string& path, size_t bytes_max, std::string& content) {
+  const std::unique_ptr<FILE, int (*)(FILE*)> file(fopen(path.c_str(), "rbe"), fclose);
+  return file ? read_whole_file(file.get(), bytes_max, content) : errno;
 }
 
 // Not every file system supports O_TMPFILE.

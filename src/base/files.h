@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <cstdio>
 #include <functional>
 #include <string>
 
@@ -15,6 +16,11 @@ namespace cobnut {
 std::string current_directory();
 std::string parent_of(const std::string& path);
 std::string first_word_in(const std::string& path);  // empty: there is no such file
+
+// These read to the end, also from a pipe. They return 0 or an errno, which is EFBIG for more than
+// `bytes_max`.
+[[nodiscard]] int read_whole_file(FILE* file, size_t bytes_max, std::string& content);
+[[nodiscard]] int read_whole_file(const std::string& path, size_t bytes_max, std::string& content);
 
 // Opens a file in this directory for reading and writing. It has no name, and is gone when nobody
 // has it open any more. -1: errno says why there is none.

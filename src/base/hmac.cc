@@ -1,40 +1,53 @@
 #include "base/hmac.h"
 
-#include <sha2.h>
+#include <openssl/core_names.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
 
 #include <cstdint>
+#include <memory>
+
+#include "base/assert.h"
 
 namespace cobnut {
 namespace {
 
-static_assert(kHmacBytes == SHA256_DIGEST_LENGTH);
-constexpr char kInnerPad = 0x36, kOuterPad = 0x5c;
-
-std::string sha256(Bytes first, std::initializer_list<Bytes> rest) {
-  SHA2_CTX context;
-  SHA256Init(&context);
-  const auto add = [&](Bytes piece) {
-    if (!piece.empty())
-      SHA256Update(&context, reinterpret_cast<const uint8_t*>(piece.data()), piece.size());
-  };
-  add(first);
-  for (const Bytes piece : rest) add(piece);
-  std::string digest(kHmacBytes, '\0');
-  SHA256Final(reinterpret_cast<uint8_t*>(digest.data()), &context);
-  return digest;
+// OpenSSL takes a null key to mean that it shall keep the previous one, so this is never null.
+const uint8_t* openssl_bytes(Bytes bytes) {
+  return reinterpret_cast<const uint8_t*>(bytes.empty() ? "" : bytes.data());
 }
 
-std::string padded(std::string key, char pad) {
-  key.resize(SHA256_BLOCK_LENGTH);
-  for (char& byte : key) byte = static_cast<char>(byte ^ pad);
-  return key;
+// A library context of our own ignores the host's openssl.cnf. That may withhold the algorithm, or
+// choose a FIPS provider, which refuses short keys.
+EVP_MAC_CTX* fetch_hmac_sha256() {
+  // Threads may still use OpenSSL while the process exits. Only its first caller can say so.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+  EVP_MAC* const hmac = EVP_MAC_fetch(OSSL_LIB_CTX_new(), OSSL_MAC_NAME_HMAC, nullptr);
+  ASSERT(hmac != nullptr);
+  EVP_MAC_CTX* const context = EVP_MAC_CTX_new(hmac);
+  char digest[] = OSSL_DIGEST_NAME_SHA2_256;
+  const OSSL_PARAM parameters[] = {
+      OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
+      OSSL_PARAM_construct_end()};
+  ASSERT(context != nullptr && EVP_MAC_init(context, openssl_bytes(""), 0, parameters) == 1);
+  ERR_clear_error();  // TLS on this thread relies on an empty queue of errors.
+  return context;
 }
 
 }  // namespace
 
 std::string hmac_sha256(Bytes key, std::initializer_list<Bytes> pieces) {
-  const std::string block = key.size() > SHA256_BLOCK_LENGTH ? sha256(key, {}) : std::string(key);
-  return sha256(padded(block, kOuterPad), {sha256(padded(block, kInnerPad), pieces)});
+  static const EVP_MAC_CTX* const fetched = fetch_hmac_sha256();
+  const std::unique_ptr<EVP_MAC_CTX, void (*)(EVP_MAC_CTX*)> context(EVP_MAC_CTX_dup(fetched),
+                                                                     EVP_MAC_CTX_free);
+  ASSERT(context && EVP_MAC_init(context.get(), openssl_bytes(key), key.size(), nullptr) == 1);
+  for (const Bytes piece : pieces)
+    ASSERT(EVP_MAC_update(context.get(), openssl_bytes(piece), piece.size()) == 1);
+  std::string mac(kHmacBytes, '\0');
+  size_t size = 0;
+  EVP_MAC_final(context.get(), reinterpret_cast<uint8_t*>(mac.data()), &size, mac.size());
+  ASSERT(size == kHmacBytes);
+  return mac;
 }
 
 bool same_secret(Bytes one, Bytes other) {

@@ -26,6 +26,13 @@ TEST_CASE("HMAC-SHA-256 gives the results of RFC 4231") {
         "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54");
 }
 
+TEST_CASE("HMAC-SHA-256 takes an empty key, also after another one") {
+  hmac_sha256("Jefe", {"text"});
+  const Bytes wanted = "b613679a0814d9ec772f95d778c35fc5ff1697c493715653c6c712144292c5ad";
+  CHECK(hex_of(hmac_sha256(Bytes(), {})) == wanted);
+  CHECK(hex_of(hmac_sha256("", {Bytes()})) == wanted);
+}
+
 TEST_CASE("secrets are the same only if all their bytes are") {
   CHECK(same_secret("abc", "abc"));
   for (const Bytes other : {"xbc", "abx", "ab", "abcd", ""}) CHECK(!same_secret("abc", other));

@@ -6,8 +6,6 @@
 
 #include <atomic>
 #include <cerrno>
-#include <cstdarg>
-#include <cstdio>
 #include <cstring>
 #include <ctime>
 
@@ -83,13 +81,6 @@ void log_at(int64_t unix_ms, Level level, const char* scope, Bytes message) {
     syslog(syslog_priority(level), "%s: %s", scope, shown.c_str());
 }
 
-void log_formatted(Level level, const char* scope, const char* format, va_list args) {
-  if (level < g_level.load(std::memory_order_relaxed)) return;
-  char message[kMessageBytesMax / 4];  // printable() writes up to 4 bytes for one
-  vsnprintf(message, sizeof message, format, args);
-  always(level, scope, message);
-}
-
 }  // namespace
 
 void hide_user_data(bool hides) { g_hides_user_data.store(hides); }
@@ -147,6 +138,12 @@ void use_syslog(const std::string& program, Bytes facility) {
   g_syslog.store(true, std::memory_order_relaxed);
 }
 
+void write_unchecked(Level level, const char* scope, Bytes format, std::format_args args) {
+  static_assert(4 * kFormattedBytesMax < kMessageBytesMax);  // printable() writes up to 4 for one
+  if (level >= g_level.load(std::memory_order_relaxed))
+    always(level, scope, formatted_unchecked(format, args).substr(0, kFormattedBytesMax));
+}
+
 void info_at(int64_t unix_ms, const char* scope, Bytes message) {
   if (Level::kNotice >= g_level.load(std::memory_order_relaxed))
     log_at(unix_ms, Level::kNotice, scope, message);
@@ -160,18 +157,5 @@ void crash(Bytes message) {
   const Line line = line_of(wall_clock_ms(), Level::kWarning, "crash", message);
   if (!g_is_open.load() || !write_line(g_fd.load(), line)) write_line(STDERR_FILENO, line);
 }
-
-#define COBNUT_LOG_FUNCTION(function, level)                  \
-  void function(const char* scope, const char* format, ...) { \
-    va_list args;                                             \
-    va_start(args, format);                                   \
-    log_formatted(level, scope, format, args);                \
-    va_end(args);                                             \
-  }
-COBNUT_LOG_FUNCTION(debug, Level::kDebug)
-COBNUT_LOG_FUNCTION(verbose, Level::kVerbose)
-COBNUT_LOG_FUNCTION(info, Level::kNotice)
-COBNUT_LOG_FUNCTION(warning, Level::kWarning)
-#undef COBNUT_LOG_FUNCTION
 
 }  // namespace cobnut::log

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/format.h"
 #include "base/result.h"
 
 namespace cobnut::log {
@@ -30,10 +31,31 @@ Status open_file(const std::string& path);  // empty: stdout
 Status reopen_file();
 // Lines go to syslog, too; `facility`: "user", "local0" ... "local7". Once, at start.
 void use_syslog(const std::string& program, Bytes facility);
-void debug(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
-void verbose(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
-void info(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
-void warning(const char* scope, const char* format, ...) __attribute__((format(printf, 2, 3)));
+
+constexpr size_t kFormattedBytesMax = 1023;  // The functions below cut a longer message.
+// These log a line, unless loglevel is higher than theirs. base/format.h explains the format.
+void write_unchecked(Level level, const char* scope, Bytes format, std::format_args args);
+template <typename... Args>
+void at_level(Level level, const char* scope, FormatOf<Args...> format, const Args&... args) {
+  write_unchecked(level, scope, format.get(), std::make_format_args(args...));
+}
+template <typename... Args>
+void debug(const char* scope, FormatOf<Args...> format, const Args&... args) {
+  at_level(Level::kDebug, scope, format, args...);
+}
+template <typename... Args>
+void verbose(const char* scope, FormatOf<Args...> format, const Args&... args) {
+  at_level(Level::kVerbose, scope, format, args...);
+}
+template <typename... Args>
+void info(const char* scope, FormatOf<Args...> format, const Args&... args) {
+  at_level(Level::kNotice, scope, format, args...);
+}
+template <typename... Args>
+void warning(const char* scope, FormatOf<Args...> format, const Args&... args) {
+  at_level(Level::kWarning, scope, format, args...);
+}
+
 // Like info(), for an event that has happened earlier. The line gets the time of that event.
 void info_at(int64_t unix_ms, const char* scope, Bytes message);
 // Logs a line whatever loglevel is.

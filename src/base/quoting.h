@@ -12,6 +12,7 @@
 
 namespace cobnut {
 
+constexpr Bytes kSpaceCharacters = " \t\n\v\f\r";  // is_space() accepts these.
 inline bool is_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }  // as isspace(3)
 inline Bytes trimmed(Bytes text) {
   while (!text.empty() && is_space(text.front())) text.remove_prefix(1);

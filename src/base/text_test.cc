@@ -110,3 +110,39 @@ TEST_CASE("the beginning of a glob ends at its first wildcard") {
   CHECK(parts_of("a\\*\\\\b*") == "a*\\b|*");
   CHECK(parts_of("a\\") == "a\\|");
 }
+
+TEST_CASE("take_until removes one part and its separator") {
+  Bytes text = "a,;b";
+  CHECK(take_until(text, ',') == "a");
+  CHECK(take_until(text, ",;") == "");
+  CHECK(text == "b");
+  CHECK(take_until(text, ',') == "b");
+  CHECK(take_until(text, ',') == "");
+  CHECK(text.empty());
+}
+
+TEST_CASE("split_parts keeps empty parts, and split_words leaves them out") {
+  using Texts = std::vector<std::string>;
+  CHECK((split_parts(",a,,b", ',') == Texts{"", "a", "", "b"}));
+  CHECK((split_parts("a,,", ',') == Texts{"a", ""}));
+  CHECK(split_parts("", ',').empty());
+  CHECK((split_words(" a \tb\nc ") == Texts{"a", "b\nc"}));
+  CHECK((split_words("a, b", " ,") == Texts{"a", "b"}));
+  CHECK(split_words(" \t").empty());
+  CHECK(split_words<Bytes>(Bytes("a\0b", 3), " ").size() == 1);
+}
+
+TEST_CASE("join separates empty texts too") {
+  CHECK(join(std::vector<Bytes>{}, ", ") == "");
+  CHECK(join(std::vector<Bytes>{"", "a", ""}, ", ") == ", a, ");
+  CHECK(join(std::vector{1, 2}, "+", [](int n) { return std::to_string(n); }) == "1+2");
+}
+
+TEST_CASE("percent_decoded decodes each escape once, and keeps all else") {
+  CHECK(percent_decoded("p%40ss%2f%2F+%fF") == "p@ss//+\xff");
+  CHECK(percent_decoded("%2540") == "%40");
+  CHECK(percent_decoded("%%41") == "%A");
+  CHECK(percent_decoded("%00") == Bytes("\0", 1));
+  for (const Bytes kept : {"", "%", "%4", "%4g", "%-1", "%+1", "% 1"})
+    CHECK(percent_decoded(kept) == kept);
+}

@@ -101,38 +101,6 @@ class Channels::PublishedMessage final : public ::cobnut::Message {
   std::shared_ptr<const Text> text_;
 };
 
-// Someone on this loop has subscribed or left.
-class Channels::SubscriptionChange final : public ::cobnut::Message {
- public:
-  SubscriptionChange(LoopTable& table, std::shared_ptr<Subscriber> subscriber, ChannelKind kind,
-                     std::string name, bool comes)
-      : table_(table),
-        subscriber_(std::move(subscriber)),
-        kind_(kind),
-        name_(std::move(name)),
-        comes_(comes) {}
-
-  void deliver() override {
-    auto& names = table_.names[static_cast<size_t>(kind_)];
-    if (comes_) {
-      names[std::move(name_)].push_back(std::move(subscriber_));
-    } else {
-      const auto found = names.find(name_);
-      ASSERT(found != names.end());
-      std::erase(found->second, subscriber_);
-      if (found->second.empty()) names.erase(found);
-    }
-    delete this;
-  }
-
- private:
-  LoopTable& table_;
-  std::shared_ptr<Subscriber> subscriber_;
-  ChannelKind kind_;
-  std::string name_;
-  bool comes_;
-};
-
 // ---- the session's loop
 
 Channels::LoopTable& Channels::table_of(Mailbox& loop) {
@@ -168,7 +136,9 @@ bool Channels::subscribe(Session& session, ChannelKind kind, Bytes name) {
   } else {
     place->second++;
   }
-  loop.post(new SubscriptionChange(table, subscriber, kind, std::string(name), true));
+  loop.post_call([&table, kind, joining = subscriber, key = std::string(name)]() mutable {
+    table.names[static_cast<size_t>(kind)][std::move(key)].push_back(std::move(joining));
+  });
   return true;
 }
 
@@ -184,7 +154,13 @@ void Channels::leave(const std::shared_ptr<Subscriber>& subscriber, Mailbox& loo
   ASSERT(place != places.end());
   if (--place->second == 0) places.erase(place);
   if (places.empty()) names.erase(found);
-  loop.post(new SubscriptionChange(table, subscriber, kind, name, false));
+  loop.post_call([&table, kind, leaving = subscriber, key = name] {
+    auto& on_loop = table.names[static_cast<size_t>(kind)];
+    const auto entry = on_loop.find(key);
+    ASSERT(entry != on_loop.end());
+    std::erase(entry->second, leaving);
+    if (entry->second.empty()) on_loop.erase(entry);
+  });
 }
 
 bool Channels::unsubscribe(Session& session, ChannelKind kind, Bytes name) {

@@ -113,7 +113,6 @@ class Channels {
   // How many subscribers of a channel are on which loop.
   using Places = std::vector<std::pair<LoopTable*, size_t>>;
   class PublishedMessage;
-  class SubscriptionChange;
 
   LoopTable& table_of(Mailbox& loop) NEEDS(mutex_);
   void unregister(const std::shared_ptr<Subscriber>& subscriber, Mailbox& loop) NEEDS(mutex_);

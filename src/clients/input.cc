@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <memory>
+#include <utility>
 
 #include "base/assert.h"
 #include "memory/discarded.h"
@@ -19,6 +20,13 @@ constexpr size_t kHeapKept = 64 * 1024;  // bytes: a larger one that is mostly e
 
 // Buffers of MiB grow without being copied.
 LargeAllocator& blocks() { return large_allocator(AllocatorKind::kPooled); }
+
+// A long pipeline grows and shrinks its buffer again and again, faster than the timer frees the old
+// ones. So a new buffer first frees about as many discarded bytes as it takes.
+void pay_for_buffer(size_t capacity) {
+  for (size_t slices = capacity / DiscardedBlocks::kSliceBytes; slices > 0; slices--)
+    discarded_blocks().step();
+}
 
 }  // namespace
 
@@ -58,9 +66,11 @@ const char* Input::land(size_t wanted, size_t arriving) {
   return block;
 }
 
-// What is left moves there.
+// What is left moves there. Without memory, a buffer that was to shrink stays as it is.
 void Input::take_buffer(size_t capacity) {
+  pay_for_buffer(capacity);
   char* const block = blocks().allocate(capacity);
+  if (block == nullptr && capacity_ > 0) return;
   ASSERT(block != nullptr);
   const size_t left = end_ - begin_;
   memcpy(block, data_ + begin_, left);
@@ -111,16 +121,18 @@ void Input::received(Arena& arena, size_t n) {
 }
 
 void Input::grow(size_t least) {
-  const size_t left = end_ - begin_;
+  const auto move_to_front = [this] {
+    memmove(data_, data_ + begin_, end_ - begin_);
+    end_ -= std::exchange(begin_, 0);
+  };
   if (begin_ > 0 && begin_ >= capacity_ / 2) {
-    memmove(data_, data_ + begin_, left);
-    begin_ = 0;
-    end_ = left;
+    move_to_front();
     if (capacity_ - end_ >= least) return;
   }
   const size_t capacity = std::max({capacity_ * 2, end_ + least, kHeapLeast});
+  pay_for_buffer(capacity);
   char* const block = blocks().reallocate(data_, capacity_, capacity);
-  ASSERT(block != nullptr);
+  if (block == nullptr) return move_to_front();
   data_ = block;
   capacity_ = capacity;
 }

@@ -30,7 +30,8 @@ class Input {
   void unconsume(const char* from) { begin_ = static_cast<size_t>(from - data_); }
 
   // Where the next bytes are to be received: room for at least `least`, or the rest of a big
-  // argument. Then call received() with the number of bytes that came.
+  // argument. Then call received() with the number of bytes that came. If a buffer cannot grow for
+  // lack of memory, the room is smaller, and may be empty.
   Arena::Window window(Arena& arena, size_t least);
   void received(Arena& arena, size_t n);
   size_t big_arg_missing() const { return big_args_ ? big_args_->missing : 0; }

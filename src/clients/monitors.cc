@@ -15,22 +15,6 @@ constexpr Bytes kRedacted = "(redacted)";
 
 }  // namespace
 
-// Some lines on their way to one loop.
-class Monitors::Lines final : public Message {
- public:
-  Lines(Monitors& monitors, Mailbox* to, std::shared_ptr<const SharedText> text)
-      : monitors_(monitors), to_(to), text_(std::move(text)) {}
-  void deliver() override {
-    monitors_.deliver(to_, *text_);
-    delete this;
-  }
-
- private:
-  Monitors& monitors_;
-  Mailbox* to_;
-  std::shared_ptr<const SharedText> text_;
-};
-
 void Monitors::add(Session& session) {
   MutexLock guard(mutex_);
   if (std::ranges::find(sessions_, &session) != sessions_.end()) return;
@@ -53,8 +37,8 @@ void Monitors::publish(Bytes lines) {
       if (std::ranges::find(loops, loop) == loops.end()) loops.push_back(loop);
     }
   }
-  const auto text = std::make_shared<const SharedText>(lines);
-  for (Mailbox* loop : loops) loop->post(new Lines(*this, loop, text));
+  auto text = std::make_shared<const SharedText>(lines);
+  for (Mailbox* loop : loops) loop->post_call([this, loop, text] { deliver(loop, *text); });
 }
 
 // On `loop`: its sessions come and go on this thread only.

@@ -32,7 +32,6 @@ class Monitors {
   void remove(Session& session);  // before it is destroyed, too
 
  private:
-  class Lines;
   void deliver(Mailbox* loop, const SharedText& lines);
 
   std::atomic<size_t> count_{0};

@@ -192,29 +192,18 @@ class Tracking::Invalidation final : public Message {
   size_t bytes_;
 };
 
-// For the client itself: the one that it has named to be told has gone.
-class Tracking::News final : public Message {
- public:
-  explicit News(std::shared_ptr<ClientInfo> client) : client_(std::move(client)) {}
-  void deliver() override {
-    Session* const session = client_->session;
-    if (session != nullptr && session->client.resp > 2) {
-      session->push(reply_text(session->client.resp, [&](Reply& reply) {
-        reply.push(2);
-        reply.bulk("tracking-redir-broken");
-        reply.integer(client_->redirect.load(std::memory_order_relaxed));
-      }));
-    }
-    delete this;
-  }
-
- private:
-  const std::shared_ptr<ClientInfo> client_;
-};
-
+// Tells a client that the connection to which it redirects has gone.
 void Tracking::redirect_broke(const std::shared_ptr<ClientInfo>& client) {
   client->redirect_broken.store(true, std::memory_order_relaxed);
-  client->loop->post(new News(client));
+  client->loop->post_call([client] {
+    Session* const session = client->session;
+    if (session == nullptr || session->client.resp <= 2) return;
+    session->push(reply_text(session->client.resp, [&](Reply& reply) {
+      reply.push(2);
+      reply.bulk("tracking-redir-broken");
+      reply.integer(client->redirect.load(std::memory_order_relaxed));
+    }));
+  });
 }
 
 void Tracking::notify(uint64_t id, Names names, bool apart) {

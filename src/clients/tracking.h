@@ -143,7 +143,6 @@ class Tracking final : public ChangeListener {
     uint64_t period GUARDED_BY(mutex) = 0;
   };
   class Invalidation;
-  class News;
   struct Pending;
   struct Tracked {
     std::shared_ptr<ClientInfo> info;

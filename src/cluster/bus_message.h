@@ -118,7 +118,7 @@ struct BusMessage {
   // The sender of this PONG has forgotten the master that has asked, or knows its successor.
   bool disowns = false;
   uint8_t scaling_flags = 0;
-  // The sender's backup-count, at most 254. Only versions that keep a SlotRecord send it.
+  // The sender's backup-count, at most 254.
   std::optional<uint8_t> backup_count;
   uint64_t zone = 0;  // the checksum of the sender's availability-zone, or 0 if it has none
 

@@ -1,6 +1,7 @@
 #include "cluster/bus_state.h"
 
 #include "base/assert.h"
+#include "base/format.h"
 #include "cluster/backups/backups.h"
 #include "cluster/failover/failover.h"
 #include "cluster/failover/member_changes.h"
@@ -9,11 +10,11 @@
 #include "cluster/state/admin_requests.h"
 #include "cluster/state/election.h"
 #include "cluster/state/failure_detector.h"
+#include "cluster/state/joining.h"
 #include "cluster/state/links.h"
 #include "cluster/state/local_actions.h"
 #include "cluster/state/manual_failover.h"
 #include "cluster/state/membership.h"
-#include "cluster/state/replica_migration.h"
 #include "cluster/state/roles.h"
 #include "cluster/state/scaling.h"
 #include "cluster/state/sending.h"
@@ -169,8 +170,8 @@ void BusState::Parts::take(const input::Start& start) {
       bus.slots.assign(slot, &myself);
       continue;
     }
-    bus.warn("Slot " + std::to_string(slot) + " has keys here but belongs to " + owner->label() +
-             ", so it is open for importing");
+    bus.warn(formatted("Slot {} has keys here but belongs to {}, so it is open for importing", slot,
+                       owner->label()));
     bus.slots.set_open(slot, {owner, true});
   }
   serving_.start(bus);

@@ -14,6 +14,7 @@
 #include "cluster/backups/fitness.h"
 #include "cluster/backups/gate.h"
 #include "cluster/bus_message.h"
+#include "cluster/key_migration/slot_control.h"
 #include "cluster/safeguards.h"
 #include "config/seeds.h"
 #include "replication/replica/master_identity.h"
@@ -205,13 +206,7 @@ struct Deliver {
   bool is_sharded;
   std::string channel, message;
 };
-struct SetSlot {
-  uint16_t slot;
-  SlotState state;  // at the start, all slots are kElsewhere
-  // Another master has taken the slot, so its keys are dropped. If the slot was migrating, they are
-  // sent to the new owner instead.
-  bool drops_keys;
-};
+using SetSlot = SlotChange;  // At the start, all slots are kElsewhere.
 struct SetRole {
   bool is_master;
   std::string master_ip;  // empty: the master's address is not known yet

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "cluster/backups/rule.h"
@@ -47,36 +48,19 @@ std::string flags_text(uint16_t flags) {
 // Returns the line for one node. `extras` is inserted after the address.
 std::string line_of(const ClusterView& view, const NodeView& node, uint16_t port,
                     const std::string& extras) {
-  std::string line =
-      node.id + " " + node.ip + ":" + to_text(port) + "@" + to_text(node.bus_port) + extras;
+  std::string line = formatted("{} {}:{}@{}{}", node.id, node.ip, port, node.bus_port, extras);
   line += " " + flags_text(node.flags) + " " + (node.master_id.empty() ? "-" : node.master_id);
-  line += " " + to_text(node.ping_sent_ms) + " " + to_text(node.pong_received_ms);
-  line += " " + std::to_string(node.config_epoch) +
-          (node.is_connected ? " connected" : " disconnected");
+  line += formatted(" {} {}", node.ping_sent_ms, node.pong_received_ms);
+  line += formatted(" {}{}", node.config_epoch, node.is_connected ? " connected" : " disconnected");
   for (const SlotRange& range : node.slots) {
     line += " " + to_text(range.first);
     if (range.last != range.first) line += "-" + to_text(range.last);
   }
   if (!node.has(node_flag::kMyself)) return line;
   for (const OpenSlot& open : view.open_slots)
-    line += " [" + to_text(open.slot) + std::string(open.is_importing ? kImports : kMigrates) +
-            view.nodes[open.node].id + "]";
+    line += formatted(" [{}{}{}]", open.slot, open.is_importing ? kImports : kMigrates,
+                      view.nodes[open.node].id);
   return line;
-}
-
-// Removes the text up to and including the first separator. Returns that text without the
-// separator.
-Bytes cut(Bytes& text, Bytes separators) {
-  const Bytes front = text.substr(0, text.find_first_of(separators));
-  text.remove_prefix(std::min(text.size(), front.size() + 1));
-  return front;
-}
-
-Words words_of(Bytes line) {
-  Words words;
-  while (!line.empty())
-    if (const Bytes word = cut(line, " \t\r"); !word.empty()) words.push_back(word);
-  return words;
 }
 
 template <typename Number>
@@ -92,18 +76,18 @@ Error is_no(Bytes word, const char* what) {
 
 // Parses "ip:port[@bus port][,hostname[,name=value]...]".
 bool read_address(Bytes text, NodeView* node) {
-  Bytes ports = cut(text, ",");
+  Bytes ports = take_until(text, ',');
   const size_t colon = ports.rfind(':');
   if (colon == Bytes::npos) return false;
   node->ip = ports.substr(0, colon);
   ports.remove_prefix(colon + 1);
-  if (!read_number(cut(ports, "@"), UINT16_MAX, &node->port)) return false;
+  if (!read_number(take_until(ports, '@'), UINT16_MAX, &node->port)) return false;
   node->bus_port = node->port + kBusPortDistance;
   if (!ports.empty() && !read_number(ports, UINT16_MAX, &node->bus_port)) return false;
-  node->hostname = cut(text, ",");
+  node->hostname = take_until(text, ',');
   while (!text.empty()) {
-    Bytes value = cut(text, ",");
-    const Bytes name = cut(value, "=");
+    Bytes value = take_until(text, ',');
+    const Bytes name = take_until(value, '=');
     if (name == "tls-port" && !read_number(value, UINT16_MAX, &node->tls_port)) return false;
     if (name == "shard-id") node->replica_set_id = value;
     if (name == "nodename" && is_name_text(value)) node->name = value;
@@ -114,9 +98,8 @@ bool read_address(Bytes text, NodeView* node) {
 
 bool read_flags(Bytes text, NodeView* node) {
   while (!text.empty()) {
-    const Bytes name = cut(text, ",");
-    const auto* known = std::find_if(std::begin(kFlagNames), std::end(kFlagNames),
-                                     [&](const auto& flag) { return flag.second == name; });
+    const Bytes name = take_until(text, ',');
+    const auto* known = std::ranges::find(kFlagNames, name, &std::pair<uint16_t, Bytes>::second);
     if (known == std::end(kFlagNames)) return false;
     node->flags |= known->first;
   }
@@ -125,34 +108,30 @@ bool read_flags(Bytes text, NodeView* node) {
 
 // Parses "id of the replica set,promised epoch,trust".
 bool read_copy(Bytes text, SavedCopy* copy) {
-  copy->replica_set_id = cut(text, ",");
+  copy->replica_set_id = take_until(text, ',');
   return is_node_id(copy->replica_set_id) &&
-         read_number(cut(text, ","), UINT64_MAX, &copy->promise) &&
+         read_number(take_until(text, ','), UINT64_MAX, &copy->promise) &&
          read_number(text, static_cast<uint64_t>(Trust::kAll), &copy->trust);
 }
 
 // Parses "id of the replica set,promised epoch,roster's epoch,roster's serial,has backups".
 bool read_witness(Bytes text, SavedWitness* witness) {
-  witness->replica_set_id = cut(text, ",");
+  witness->replica_set_id = take_until(text, ',');
   return is_node_id(witness->replica_set_id) &&
-         read_number(cut(text, ","), UINT64_MAX, &witness->promise) &&
-         read_number(cut(text, ","), UINT64_MAX, &witness->roster_epoch) &&
-         read_number(cut(text, ","), UINT64_MAX, &witness->roster_serial) &&
+         read_number(take_until(text, ','), UINT64_MAX, &witness->promise) &&
+         read_number(take_until(text, ','), UINT64_MAX, &witness->roster_epoch) &&
+         read_number(take_until(text, ','), UINT64_MAX, &witness->roster_serial) &&
          read_number(text, 1, &witness->has_backups);
 }
 
 std::string backup_variables(const ClusterView& view) {
-  const auto value = [](std::string text, std::initializer_list<uint64_t> numbers) {
-    for (const uint64_t number : numbers) text += "," + std::to_string(number);
-    return text;
-  };
   std::string text;
   if (!view.copy.replica_set_id.empty())
-    text = " copy " + value(view.copy.replica_set_id, {view.copy.promise, view.copy.trust});
+    text = formatted(" copy {},{},{}", view.copy.replica_set_id, view.copy.promise,
+                     uint64_t{view.copy.trust});
   for (const SavedWitness& each : view.witnessed) {
-    text +=
-        " witness " + value(each.replica_set_id, {each.promise, each.roster_epoch,
-                                                  each.roster_serial, uint64_t{each.has_backups}});
+    text += formatted(" witness {},{},{},{},{}", each.replica_set_id, each.promise,
+                      each.roster_epoch, each.roster_serial, uint64_t{each.has_backups});
   }
   return text;
 }
@@ -172,8 +151,8 @@ class ConfReader {
     for (const auto& [slot, move] : moves_) {
       const auto other = indexes_.find(move.substr(kImports.size()));
       if (other == indexes_.end())
-        return Error{"slot " + to_text(slot) +
-                     " is migrating to or from a node that no line describes"};
+        return Error{
+            formatted("slot {} is migrating to or from a node that no line describes", slot)};
       view_.open_slots.push_back({slot, move.starts_with(kImports), other->second});
     }
     return std::move(view_);
@@ -244,7 +223,7 @@ class ConfReader {
     if (!view_.nodes[index].has(node_flag::kMaster)) return Error{"only a master can have slots"};
     for (uint32_t slot = range.first; slot <= range.last; slot++)
       if (std::exchange(view_.owners[slot], index) != ClusterView::kNobody)
-        return Error{"slot " + to_text(slot) + " has an owner already"};
+        return Error{formatted("slot {} has an owner already", slot)};
     view_.nodes[index].slots.push_back(range);
     return Ok{};
   }
@@ -280,21 +259,21 @@ std::string write_nodes_conf(const ClusterView& view) {
   std::string text;
   for (const NodeView& node : view.nodes) {
     if (node.has(node_flag::kHandshake)) continue;
-    std::string extras = "," + node.hostname + ",tls-port=" + to_text(node.tls_port);
+    std::string extras = formatted(",{},tls-port={}", node.hostname, node.tls_port);
     if (!node.name.empty()) extras += ",nodename=" + node.name;
     if (!node.replica_set_id.empty()) extras += ",shard-id=" + node.replica_set_id;
     text += line_of(view, node, node.port, extras) + "\n";
   }
-  return text + "vars currentEpoch " + std::to_string(view.current_epoch) + " lastVoteEpoch " +
-         std::to_string(view.last_vote_epoch) + backup_variables(view) +
-         (view.failover.empty() ? "" : " failover " + view.failover) + "\n";
+  return formatted("{}vars currentEpoch {} lastVoteEpoch {}{}{}\n", text, view.current_epoch,
+                   view.last_vote_epoch, backup_variables(view),
+                   view.failover.empty() ? "" : " failover " + view.failover);
 }
 
 Result<ClusterView> read_nodes_conf(Bytes text) {
   ConfReader reader;
   for (int64_t number = 1; !text.empty(); number++) {
-    const Status status = reader.read_line(words_of(cut(text, "\n")));
-    if (!status) return Error{"line " + to_text(number) + ": " + status.error()};
+    const Status status = reader.read_line(split_words<Bytes>(take_until(text, '\n'), " \t\r"));
+    if (!status) return Error{formatted("line {}: {}", number, status.error())};
   }
   return reader.finish();
 }

@@ -1,8 +1,8 @@
 #include "cluster/slot_sets.h"
 
-#include <algorithm>
-
+#include "base/format.h"
 #include "base/numbers.h"
+#include "base/text.h"
 
 namespace cobnut::cluster {
 
@@ -25,29 +25,19 @@ std::vector<SlotRange> ranges_of(const SlotSet& slots) {
 }
 
 std::string ranges_text(const SlotSet& slots, char separator) {
-  std::string text;
-  for (const SlotRange& range : ranges_of(slots)) {
-    if (!text.empty()) text += separator;
-    text += to_text(range.first) + "-" + to_text(range.last);
-  }
-  return text;
+  return join(ranges_of(slots), Bytes(&separator, 1),
+              [](const SlotRange& range) { return formatted("{}-{}", range.first, range.last); });
 }
 
 std::optional<SlotSet> read_ranges(Bytes text, char separator) {
   SlotSet slots;
   for (int64_t slot = 0; !text.empty();) {
-    const int64_t first = parse_int(cut_field(&text, '-')).value_or(-1);
-    const int64_t last = parse_int(cut_field(&text, separator)).value_or(-1);
+    const int64_t first = parse_int(take_until(text, '-')).value_or(-1);
+    const int64_t last = parse_int(take_until(text, separator)).value_or(-1);
     if (first < slot || last < first || last >= kSlots) return std::nullopt;
     for (slot = first; slot <= last; slot++) slots.set(static_cast<size_t>(slot));
   }
   return slots.any() ? std::optional(slots) : std::nullopt;
-}
-
-Bytes cut_field(Bytes* text, char separator) {
-  const Bytes front = text->substr(0, text->find(separator));
-  text->remove_prefix(std::min(front.size() + 1, text->size()));
-  return front;
 }
 
 }  // namespace cobnut::cluster

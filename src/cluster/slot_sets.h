@@ -18,9 +18,6 @@ std::string ranges_text(const SlotSet& slots, char separator = ' ');  // "0-99 2
 // has ranges that do not ascend.
 std::optional<SlotSet> read_ranges(Bytes text, char separator = ' ');
 
-// Removes the first field and its separator from `text`, and returns the field.
-Bytes cut_field(Bytes* text, char separator);
-
 template <typename Visit>
 void for_each_slot(const SlotSet& slots, const Visit& visit) {
   if (slots.none()) return;

@@ -15,12 +15,17 @@ std::optional<int64_t> integer_argument(Context& cx, Bytes text, Bytes error) {
   return value;
 }
 
+std::optional<int64_t> bounded_argument(Context& cx, Bytes text, Bytes error, int64_t least,
+                                        int64_t most) {
+  const std::optional<int64_t> value = parse_int(text);
+  return value && *value >= least && *value <= most ? value : nothing(cx, error);
+}
+
 std::optional<int64_t> database_number(Context& cx, Bytes text, Bytes malformed) {
   const std::optional<int64_t> value =
       integer_argument(cx, text, malformed.empty() ? err::kNotInteger : malformed);
   if (!value || (*value >= INT32_MIN && *value <= INT32_MAX)) return value;
-  cx.reply.error(malformed.empty() ? err::kIntRange : malformed);
-  return std::nullopt;
+  return nothing(cx, malformed.empty() ? err::kIntRange : malformed);
 }
 
 bool has_option(std::span<const Bytes> argv, std::initializer_list<Bytes> options) {
@@ -74,8 +79,7 @@ std::optional<int64_t> timeout_argument(Context& cx, Bytes text) {
   // As on Redis, a time may not end after the last one that its clock can show.
   const bool fits = *timeout_ms <= INT64_MAX - cx.keys.now_ms();
   if (*timeout_ms >= 0 && fits) return timeout_ms;
-  cx.reply.error(fits ? err::kTimeoutNegative : err::kTimeoutRange);
-  return std::nullopt;
+  return nothing(cx, fits ? err::kTimeoutNegative : err::kTimeoutRange);
 }
 
 int64_t wait_until(int64_t timeout_ms) {
@@ -83,16 +87,12 @@ int64_t wait_until(int64_t timeout_ms) {
 }
 
 std::optional<int64_t> wait_until_argument(Context& cx, Bytes seconds) {
-  const auto refuse = [&](Bytes error) {
-    cx.reply.error(error);
-    return std::nullopt;
-  };
   const std::optional<long double> number = parse_long_double(seconds);
-  if (!number) return refuse(err::kTimeoutNotFloat);
+  if (!number) return nothing(cx, err::kTimeoutNotFloat);
   const long double ms = std::ceil(*number * 1000);
   if (ms > static_cast<long double>(INT64_MAX - cx.keys.now_ms()))
-    return refuse(err::kTimeoutRange);
-  if (ms < 0) return refuse(err::kTimeoutNegative);
+    return nothing(cx, err::kTimeoutRange);
+  if (ms < 0) return nothing(cx, err::kTimeoutNegative);
   return wait_until(static_cast<int64_t>(ms));
 }
 

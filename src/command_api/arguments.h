@@ -1,7 +1,9 @@
 // Reads numbers and times from the arguments of a command, and checks the type of its keys. On a
 // mistake each function writes the error reply itself, and returns nothing (or false).
+// The parts of replies that many commands write are here too.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <optional>
 
@@ -10,7 +12,20 @@
 
 namespace cobnut {
 
+// An error reply, and what a function that failed returns.
+inline bool failed(Context& cx, Bytes error) {
+  cx.reply.error(error);
+  return false;
+}
+inline std::nullopt_t nothing(Context& cx, Bytes error) {
+  cx.reply.error(error);
+  return std::nullopt;
+}
+
 std::optional<int64_t> integer_argument(Context& cx, Bytes text, Bytes error = err::kNotInteger);
+// The same, but a number outside of [least, most] gets the error too.
+std::optional<int64_t> bounded_argument(Context& cx, Bytes text, Bytes error, int64_t least,
+                                        int64_t most = INT64_MAX);
 // Reads a 32-bit number, without checking that the database exists. `malformed` is the error for
 // text that is no such number; if it is empty, Redis's usual errors are used.
 std::optional<int64_t> database_number(Context& cx, Bytes text, Bytes malformed = {});
@@ -43,6 +58,17 @@ void reply_invalid_expire_time(Context& cx);
 void reply_wrong_arity(Context& cx);
 // The reply of "OBJECT HELP" and the like: the container's name, then `lines`, then HELP itself.
 void reply_help(Context& cx, std::span<const Bytes> lines);
+// The row of such a subcommand. Without `since` it has that of its group.
+template <const auto& kLines>
+constexpr CommandSpec help_row(Bytes name, Bytes summary, Bytes since = {}) {
+  return {.name = name,
+          .run = [](Context& cx, Args) { reply_help(cx, kLines); },
+          .arity = 2,
+          .flags = kLoading | kStale,
+          .since = since,
+          .complexity = "O(1)",
+          .summary = summary};
+}
 
 // Replies WRONGTYPE and returns false if the key has another type. An absent key is fine.
 inline bool type_or_absent(Context& cx, const Entry* entry, Type type) {
@@ -68,6 +94,25 @@ inline bool written(Context& cx, WriteResult result) {
 inline int shown_size(Bytes arg) {
   constexpr size_t kShownMax = 1 << 20;  // bytes; Redis repeats all of it
   return static_cast<int>(arg.size() < kShownMax ? arg.size() : kShownMax);
+}
+
+// A name and its value in a map.
+inline void reply_pair(Reply& reply, Bytes name, Bytes text) {
+  reply.bulk(name);
+  reply.bulk(text);
+}
+void reply_pair(Reply& reply, Bytes name, std::integral auto number) {
+  reply.bulk(name);
+  reply.integer(static_cast<int64_t>(number));
+}
+
+void reply_bulk_array(Reply& reply, const auto& texts) {
+  reply.array(texts.size());
+  for (const Bytes text : texts) reply.bulk(text);
+}
+void reply_bulk_set(Reply& reply, const auto& texts) {
+  reply.set(texts.size());
+  for (const Bytes text : texts) reply.bulk(text);
 }
 
 }  // namespace cobnut

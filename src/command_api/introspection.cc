@@ -68,16 +68,6 @@ bool AclCategory::includes(const CommandSpec& spec) const {
   return flag_ != kWrite || !is_for_nodes;
 }
 
-std::vector<std::string_view> words_of(std::string_view text) {
-  std::vector<std::string_view> words;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(' '), text.size());
-    if (end > 0) words.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return words;
-}
-
 std::vector<std::string_view> flag_names(const CommandSpec& spec) {
   uint64_t flags = spec.flags;
   if (spec.keys.movable()) flags |= kMovableKeys;

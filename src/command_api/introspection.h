@@ -32,7 +32,4 @@ class AclCategory {
 // Its key specifications: key_uses, or else the one that keys and key_flags give.
 std::vector<KeyUse> key_uses(const CommandSpec& spec);
 
-// Splits CommandSpec::acl or CommandSpec::tips at blanks.
-std::vector<std::string_view> words_of(std::string_view text);
-
 }  // namespace cobnut

@@ -47,10 +47,7 @@ bool parse_scan_arguments(Context& cx, std::span<const Bytes> argv, ScanExtra ex
     if (more && equal_ignore_case(argv[i], "count")) {
       const std::optional<int64_t> count = integer_argument(cx, argv[i + 1]);
       if (!count) return false;
-      if (*count < 1) {
-        cx.reply.error(err::kSyntax);
-        return false;
-      }
+      if (*count < 1) return failed(cx, err::kSyntax);
       arguments->count = static_cast<size_t>(*count);
       i += 2;
     } else if (more && equal_ignore_case(argv[i], "match")) {
@@ -68,8 +65,7 @@ bool parse_scan_arguments(Context& cx, std::span<const Bytes> argv, ScanExtra ex
       arguments->no_values = true;
       i++;
     } else {
-      cx.reply.error(err::kSyntax);
-      return false;
+      return failed(cx, err::kSyntax);
     }
   }
   return true;

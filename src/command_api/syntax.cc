@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -56,7 +57,7 @@ class SyntaxReader {
     return true;
   }
   void fail(const char* reason) {
-    if (error_.empty()) error_ = std::string(reason) + " at column " + std::to_string(at_ + 1);
+    if (error_.empty()) error_ = formatted("{} at column {}", reason, at_ + 1);
     at_ = text_.size();  // ends every loop
   }
 

@@ -278,7 +278,9 @@ TEST_CASE("at the limit a command is refused if its own key is all that is there
   TestServer server(1);
   server.run({"set", "k", std::string(1'000'000, 'v')});
   server.server.shards[0]->publish_all_memory();
-  server.run("config set maxmemory-policy allkeys-lru maxmemory 900000");
+  // A write is admitted if eviction runs out of time, so this test gives it no time limit.
+  server.run("config set maxmemory-policy allkeys-lru maxmemory-eviction-tenacity 100");
+  server.run("config set maxmemory 900000");
   CHECK(server.run("append k more").starts_with("-OOM"));
   CHECK_EQ(server.run("strlen k"), ":1000000");
   CHECK_EQ(server.run("set other v"), "+OK");

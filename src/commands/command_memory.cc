@@ -2,24 +2,25 @@
 
 #include <algorithm>
 
+#include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "keyspace/values/collection.h"
 
 namespace cobnut {
 
-bool CommandMemory::refuse() {
-  cx_.reply.error(no_spare_memory_error());
-  return false;
-}
+bool CommandMemory::refuse() { return failed(cx_, no_spare_memory_error()); }
 
-bool reserve_for_write(Context& cx, size_t bytes, size_t recorded_bytes) {
+bool try_reserve_for_write(const Context& cx, size_t bytes, size_t recorded_bytes) {
   // The record's buffer doubles while it grows, and the AOF or the backlog copies it.
   constexpr size_t kRecordCopies = 3;
   const Effects* const effects = cx.keys.effects();
   if (effects != nullptr && effects->wants_records()) bytes += kRecordCopies * recorded_bytes;
-  if (cx.client.replays || reserve_for_turn(bytes)) return true;
-  cx.reply.error(no_spare_memory_error());
-  return false;
+  return cx.client.replays || reserve_for_turn(bytes);
+}
+
+bool reserve_for_write(Context& cx, size_t bytes, size_t recorded_bytes) {
+  if (try_reserve_for_write(cx, bytes, recorded_bytes)) return true;
+  return failed(cx, no_spare_memory_error());
 }
 
 bool reserve_for_removal(Context& cx, const Key& key, size_t count) {

@@ -47,7 +47,9 @@ class CommandMemory {
 // For a write that will allocate `bytes`, and whose record has about `recorded_bytes` for the AOF
 // and the replicas. False: the error is replied.
 [[nodiscard]] bool reserve_for_write(Context& cx, size_t bytes, size_t recorded_bytes);
-// The same for a string that grows to `bytes`. `found` may be absent.
+// The same without a reply.
+[[nodiscard]] bool try_reserve_for_write(const Context& cx, size_t bytes, size_t recorded_bytes);
+// The same as reserve_for_write(), for a string that grows to `bytes`. `found` may be absent.
 [[nodiscard]] inline bool reserve_for_string(Context& cx, Found found, size_t bytes) {
   if (bytes <= MemoryReservation::kUncheckedBytes) return true;
   const size_t present = found ? found->text_size() : 0;

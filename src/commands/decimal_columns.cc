@@ -2,12 +2,13 @@
 
 #include "base/decimal.h"
 #include "base/numbers.h"
+#include "server_state/store.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut {
 
 std::optional<int> scale_of_column(const Context& cx, const Key& key, Bytes field) {
-  const Store* const store = cx.server.stores.of_key(cx.keys.db(), key.bytes);
+  const Store* const store = cx.server.maps.store_of_key(cx.keys.db(), key.bytes);
   const auto catalog = store == nullptr || cx.client.replays ? nullptr : store->catalog();
   if (catalog == nullptr) return std::nullopt;
   for (const CatalogColumn& column : catalog->columns) {

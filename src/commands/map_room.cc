@@ -1,5 +1,6 @@
 #include "commands/map_room.h"
 
+#include "command_api/arguments.h"
 #include "executor/eviction/map_limits.h"
 #include "keyspace/values/collection.h"
 #include "server_state/server.h"
@@ -19,8 +20,7 @@ bool fits_map(Context& cx, int db, const Key& key, size_t weight) {
   const MapTable& table = cx.server.maps.in_force();
   const MapNumber map = table.match(db, key.bytes);
   if (table[map].max_bytes == 0 || weight <= table[map].max_bytes) return true;
-  cx.reply.error(refuse_by_map(cx.server, map));
-  return false;
+  return failed(cx, refuse_by_map(cx.server, map));
 }
 
 bool value_fits_map(Context& cx, int db, const Key& key, const Value& value) {

@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "base/modules.h"
+#include "command_api/arguments.h"
 #include "commands/map_room.h"
 #include "server_state/server.h"
 
@@ -12,9 +13,9 @@ void reply_modules(Reply& reply) {
   reply.array(std::size(kBuiltInModules));
   for (const BuiltInModule& module : kBuiltInModules) {
     reply.map(4);
-    reply.bulk("name"), reply.bulk(module.name);
-    reply.bulk("ver"), reply.integer(kModuleVersion);
-    reply.bulk("path"), reply.bulk("");
+    reply_pair(reply, "name", module.name);
+    reply_pair(reply, "ver", kModuleVersion);
+    reply_pair(reply, "path", "");
     reply.bulk("args"), reply.array(0);
   }
 }
@@ -30,12 +31,8 @@ bool may_store_module_value(Context& cx, const Key& key, size_t bytes) {
   if (exceeds("ERR", "proto-max-bulk-len", static_cast<size_t>(options.proto_max_bulk_len)) ||
       exceeds("OOM", "maxmemory", options.maxmemory))
     return false;
-  if (cx.server.maps.any_limit() &&
-      !fits_map(cx, cx.keys.db(), key, cx.keys.at(key).weight_for(key, bytes)))
-    return false;
-  const Bytes error = cx.server.features.try_note(kModuleTypesFeature);
-  if (!error.empty()) cx.reply.error(error);
-  return error.empty();
+  return !cx.server.maps.any_limit() ||
+         fits_map(cx, cx.keys.db(), key, cx.keys.at(key).weight_for(key, bytes));
 }
 
 }  // namespace cobnut

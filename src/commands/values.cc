@@ -17,8 +17,7 @@ std::optional<int> database_argument(Context& cx, Bytes text) {
   if (!value) return std::nullopt;
   if (*value >= 0 && *value < cx.server.options.current().databases)
     return static_cast<int>(*value);
-  cx.reply.error(err::kDbIndex);
-  return std::nullopt;
+  return nothing(cx, err::kDbIndex);
 }
 
 WriteResult put_string(Context& cx, Args args, const Key& key, Found found, Bytes arg,

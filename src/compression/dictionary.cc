@@ -61,8 +61,6 @@ class Contexts {
     std::erase(all.contexts, this);
     clear();
   }
-  Contexts(const Contexts&) = delete;
-  Contexts& operator=(const Contexts&) = delete;
 
   void clear() {
     compressing.reset();

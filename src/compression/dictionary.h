@@ -37,8 +37,6 @@ class Dictionary : public std::enable_shared_from_this<Dictionary> {
   // nullptr: there is no memory, or all ids are taken. REQUIRES: there is a value.
   static DictionaryPointer train(std::span<const std::string> values, uint8_t map);
   ~Dictionary();
-  Dictionary(const Dictionary&) = delete;
-  Dictionary& operator=(const Dictionary&) = delete;
 
   uint8_t id() const { return id_; }           // a later dictionary may get it again
   uint64_t serial() const { return serial_; }  // no other dictionary ever has it
@@ -73,8 +71,6 @@ class Recompressor {
  public:
   explicit Recompressor(int level);
   ~Recompressor();
-  Recompressor(const Recompressor&) = delete;
-  Recompressor& operator=(const Recompressor&) = delete;
 
   Bytes compress(const Dictionary& dictionary, Bytes text, char* to);
 

@@ -1,13 +1,13 @@
 #include "config/archive_checks.h"
 
-#include <algorithm>
-#include <cctype>
 #include <filesystem>
 #include <vector>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/config_loader.h"
+#include "config/option_checks.h"
 #include "config/option_table.h"
 
 namespace cobnut {
@@ -19,9 +19,7 @@ constexpr char kNoCredentialsInUrl[] =
     "a URL must have no @ or ?; put credentials into archive-credentials-file";
 
 bool is_word_with(Bytes signs, Bytes text) {
-  return !text.empty() && std::ranges::all_of(text, [&](char c) {
-    return isalnum(static_cast<unsigned char>(c)) != 0 || signs.find(c) != Bytes::npos;
-  });
+  return !text.empty() && is_alphanumeric_with(signs, text);
 }
 
 bool is_host_with_optional_port(Bytes text) {
@@ -73,7 +71,7 @@ std::string check_archive_url(std::string& text) {
     return std::string("it must be s3://bucket/prefix, or the absolute path of a directory") +
            (text.find("://") == Bytes::npos ? "" : "; archive-endpoint names an S3 service");
   }
-  if (text.size() > kBucketUrlMax) return "it has over " + std::to_string(kBucketUrlMax) + " bytes";
+  if (text.size() > kBucketUrlMax) return formatted("it has over {} bytes", kBucketUrlMax);
   const std::string path = text.substr(kBucketScheme.size()) + "/";
   if (path.starts_with('.') || !is_word_with(".-_", Bytes(path).substr(0, path.find('/'))))
     return "a bucket's name has letters, digits and .-_; archive-endpoint names the host and port";
@@ -99,12 +97,12 @@ std::string check_archive_endpoint(std::string& text) {
 
 // The region becomes a part of Amazon's host names, and of each signature.
 std::string check_archive_region(std::string& text) {
-  return text.empty() || is_word_with("-_", text) ? "" : "it must be a name such as eu-west-1";
+  return is_alphanumeric_with("-_", text) ? "" : "it must be a name such as eu-west-1";
 }
 
 // The key becomes the value of a header.
 std::string check_archive_kms_key(std::string& text) {
-  return text.empty() || is_word_with("-_:/", text) ? "" : "it must be a key's id, alias or ARN";
+  return is_alphanumeric_with("-_:/", text) ? "" : "it must be a key's id, alias or ARN";
 }
 
 std::string check_absolute_path(std::string& text) {

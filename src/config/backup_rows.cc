@@ -9,8 +9,7 @@ namespace {
 constexpr int64_t kBackupsMax = 6;
 
 const Option kBackupRows[] = {
-    {.table = "backups",
-     .name = "backup-count",
+    {.name = "backup-count",
      .field = &Options::backup_count,
      .max = kBackupsMax,
      .runtime = Runtime::kShared,
@@ -18,8 +17,7 @@ const Option kBackupRows[] = {
      .doc =
          "Synchronous replicas in a cluster: how many replicas must have a write before it is "
          "acknowledged. This many nodes of a shard can fail without losing an acknowledged write."},
-    {.table = "backups",
-     .name = "min-backup-count",
+    {.name = "min-backup-count",
      .field = &Options::min_backup_count,
      .min = -1,
      .max = kBackupsMax,
@@ -29,30 +27,26 @@ const Option kBackupRows[] = {
          "Synchronous replicas that a master keeps waiting for when they are late or gone; 0: it "
          "goes on alone; -1: 0 in a cluster, and in a failover group as many as remain after "
          "the loss of a minority."},
-    {.table = "backups",
-     .name = "async-backup-count",
+    {.name = "async-backup-count",
      .field = &Options::async_backup_count,
      .max = kBackupsMax,
      .runtime = Runtime::kShared,
      .ours = true,
      .doc = "In a cluster: how many replicas a master should have beyond backup-count. No reply "
             "waits for them."},
-    {.table = "backups",
-     .name = "fail-on-indeterminate",
+    {.name = "fail-on-indeterminate",
      .field = &Options::fail_on_indeterminate,
      .runtime = Runtime::kShared,
      .ours = true,
      .doc = "After 5 seconds without confirmation from enough synchronous replicas, waiting "
             "replies become errors and writes are refused. Off: they are acknowledged without it."},
-    {.table = "backups",
-     .name = "pops-wait-for-backups",
+    {.name = "pops-wait-for-backups",
      .field = &Options::pops_wait_for_backups,
      .runtime = Runtime::kShared,
      .ours = true,
      .doc = "Whether the reply of a pop, such as BRPOP, waits until synchronous replicas have that "
             "pop. Set no for job queues: a failover then repeats a job instead of losing it."},
-    {.table = "backups",
-     .name = "failover-after",
+    {.name = "failover-after",
      .field = &Options::failover_after,
      .unit = OptionUnit::kMilliseconds,
      .max = INT_MAX,

@@ -121,10 +121,7 @@ std::string newly_without_effect(const Options& before, const Options& changed,
       rows.push_back(option);
   }
   std::ranges::sort(rows);
-  std::vector<std::string> names;
-  names.reserve(rows.size());
-  for (const Option* option : rows) names.emplace_back(option->name);
-  return join(names, ", ");
+  return join(rows, ", ", [](const Option* option) { return option->name; });
 }
 
 }  // namespace cobnut

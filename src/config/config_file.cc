@@ -2,39 +2,37 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
-#include <memory>
 
+#include "base/files.h"
+#include "base/format.h"
 #include "base/quoting.h"
 #include "base/text.h"
+#include "base/text_file.h"
 #include "config/redis_conf.h"
 #include "config/toml.h"
 
 namespace cobnut {
 namespace {
 
-Result<std::string> read_all(FILE* file, const std::string& what) {
-  std::string text(kConfigFileMax + 1, '\0');
-  text.resize(fread(text.data(), 1, text.size(), file));
-  if (ferror(file)) return Error{what + strerror(errno)};
-  if (text.size() > kConfigFileMax) return Error{what + "larger than 1 MiB"};
+Result<std::string> read_all(const auto& file, const std::string& what) {
+  std::string text;
+  const int error = read_whole_file(file, kConfigFileMax, text);
+  if (error != 0) return Error{what + (error == EFBIG ? "larger than 1 MiB" : strerror(error))};
   return text;
 }
 
 // Why a text cannot be read line by line, or empty.
 std::string wrong_encoding(Bytes text) {
-  const bool zeros = text.find('\0') != Bytes::npos;
-  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
-    return "is written in UTF-16: save it as UTF-8";
-  if (zeros) return "holds zero bytes: if it is text in UTF-16, save it as UTF-8";
+  if (text.find('\0') != Bytes::npos) return kHoldsZeroBytes;
   // A lone CR would make one long line, or one long comment.
   for (size_t at = text.find('\r'); at != Bytes::npos; at = text.find('\r', at + 1)) {
     if (at + 1 < text.size() && text[at + 1] != '\n' && text[at + 1] != '\r') {
       const auto line =
           std::count(text.begin(), text.begin() + static_cast<ptrdiff_t>(at), '\n') + 1;
-      return "line " + std::to_string(line) +
-             " ends with CR alone, as on old Macs: save the file with LF or CRLF line ends";
+      return formatted(
+          "line {} ends with CR alone, as on old Macs: save the file with LF or CRLF line ends",
+          line);
     }
   }
   return {};
@@ -53,14 +51,13 @@ bool is_toml(const std::string& path, Bytes text) {
 }
 
 Result<std::string> read_small_file(const std::string& path) {
-  const std::string what = "cannot read the configuration file '" + path + "': ";
-  const std::unique_ptr<FILE, int (*)(FILE*)> file(fopen(path.c_str(), "rbe"), fclose);
-  if (file == nullptr) return Error{what + strerror(errno)};
-  return read_all(file.get(), what);
+  return read_all(path, "cannot read the configuration file '" + path + "': ");
 }
 
-void read_config_text(Bytes text, const std::string& path, ConfigLoader& loader) {
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+void read_config_text(Bytes bytes, const std::string& path, ConfigLoader& loader) {
+  Result<std::string> decoded = decode_text_file(bytes);
+  if (!decoded) return loader.fail_file(path + ": " + decoded.error());
+  const Bytes text = *decoded;
   if (const std::string wrong = wrong_encoding(text); !wrong.empty())
     return loader.fail_file(path + ": " + wrong);
   if (text.empty()) loader.notes.push_back(path + ": is empty: every option has its default");

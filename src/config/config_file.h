@@ -16,7 +16,7 @@ bool is_toml(const std::string& path, Bytes text);
 // Reads a file into `loader`; that it cannot be read is a problem, too (`where`: who asks for it).
 void read_config_file(const std::string& path, ConfigLoader& loader,
                       const std::string& where = "");  // "c.conf:3: include d.conf: "
-void read_config_text(Bytes text, const std::string& path, ConfigLoader& loader);
+void read_config_text(Bytes bytes, const std::string& path, ConfigLoader& loader);
 // It reads standard input only if `text` is empty, and leaves it there.
 void read_config_stdin(std::optional<std::string>& text, ConfigLoader& loader);
 constexpr char kStdinName[] = "stdin";  // its path in messages and places
@@ -25,8 +25,7 @@ constexpr char kStdinName[] = "stdin";  // its path in messages and places
 void read_arguments(const std::string& name, const std::vector<std::string>& values,
                     Setting::Syntax syntax, const std::string& place, ConfigLoader& loader);
 
-constexpr size_t kConfigFileMax = 1 << 20;        // bytes; a file beyond is not a configuration
-constexpr Bytes kByteOrderMark = "\xef\xbb\xbf";  // Notepad begins UTF-8 files with it
+constexpr size_t kConfigFileMax = 1 << 20;  // bytes; a file beyond is not a configuration
 
 Result<std::string> read_small_file(const std::string& path);  // the error begins "cannot read"
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "config/archive_checks.h"
 #include "config/durations.h"
@@ -118,7 +119,7 @@ bool ConfigLoader::define_map(Bytes name, const Setting& written) {
   if (find_map(options, name) != nullptr) return true;
   Status allowed = check_map_name(name);
   if (allowed.ok() && options.maps.size() == kMapsMax)
-    allowed = Error{"a server has at most " + std::to_string(kMapsMax) + " maps"};
+    allowed = Error{formatted("a server has at most {} maps", kMapsMax)};
   if (!allowed.ok()) {
     problems.push_back(written.message(allowed.error()));
     return false;
@@ -294,7 +295,7 @@ std::string ConfigLoader::problem_text() const {
   for (size_t i = 0; i < problems.size() && i < kProblemsShown; i++)
     text += (i > 0 ? "\n" : "") + printable(problems[i], kProblemShownMax);
   if (problems.size() > kProblemsShown)
-    text += "\n... and " + std::to_string(problems.size() - kProblemsShown) + " more";
+    text += formatted("\n... and {} more", problems.size() - kProblemsShown);
   return text;
 }
 

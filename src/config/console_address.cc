@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "base/format.h"
+
 namespace cobnut {
 
 IpScope scope_of_ip(const std::string& ip) {
@@ -36,7 +38,7 @@ std::string console_ip(const Options& options) {
 
 std::string host_and_port(const std::string& host, int64_t port) {
   const bool is_ip6 = host.find(':') != std::string::npos;
-  return (is_ip6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
+  return formatted("{}:{}", is_ip6 ? "[" + host + "]" : host, port);
 }
 
 std::string console_url(const std::string& ip, int64_t port, const std::string& machine_ip) {

@@ -52,11 +52,6 @@ void add_port_problems(const Options& options, std::vector<FailoverProblem>& pro
 
 }  // namespace
 
-Bytes master_password(const Options& options) {
-  const bool falls_back = options.masterauth.empty() && options.has_failover_group();
-  return falls_back ? options.requirepass : options.masterauth;
-}
-
 int64_t backup_count_of(const Options& options) {
   if (options.backup_count > 0 || !options.has_failover_group()) return options.backup_count;
   return (members_of(options) - 1) / 2;

@@ -13,9 +13,6 @@ namespace cobnut {
 
 constexpr int64_t kGroupNodeTimeoutMs = 3000;  // the default of cluster-node-timeout in a group
 
-// The password with which this server logs in at its master, or an empty text.
-Bytes master_password(const Options& options);
-
 // The number of backups in force. In a group, backup-count 0 means (members - 1) / 2.
 int64_t backup_count_of(const Options& options);
 

@@ -11,11 +11,11 @@
 
 #include "base/bytes.h"
 #include "base/files.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
-#include "config/archive_flags.h"
-#include "config/check_flags.h"
+#include "config/action_flags.h"
 #include "config/config_file.h"
 #include "config/console_address.h"
 #include "config/option_checks.h"
@@ -263,9 +263,8 @@ int64_t number_of(const Flag& flag, int64_t least, int64_t most, ConfigLoader& l
   const std::string text = join(flag.values, " ");
   const std::optional<int64_t> number = parse_int(text);
   if (number && *number >= least && *number <= most) return *number;
-  loader.problems.push_back("--" + flag.name + (text.empty() ? "" : " ") + text +
-                            ": must be a whole number from " + to_text(least) + " to " +
-                            to_text(most));
+  loader.problems.push_back(formatted("--{}{}{}: must be a whole number from {} to {}", flag.name,
+                                      text.empty() ? "" : " ", text, least, most));
   return least;
 }
 
@@ -308,7 +307,7 @@ void read_trial_http_ports(ClusterTrial& trial, ConfigLoader& loader) {
     return other <= last && first < other + count;
   };
   const std::string needed =
-      "--http-port: the nodes need the ports " + to_text(first) + " to " + to_text(last);
+      formatted("--http-port: the nodes need the ports {} to {}", first, last);
   if (last > UINT16_MAX) loader.problems.push_back(needed + ", and the highest port is 65535");
   if (overlaps(trial.first_port, trial.client_ports()) ||
       overlaps(trial.first_port + ClusterTrial::kBusPortAbove, trial.nodes()))
@@ -340,8 +339,9 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   if (is_group) plan_trial_group(line.trial, loader.options);
   if (line.trial.masters == 0) loader.problems.emplace_back("--replicas needs --try-cluster");
   if (line.trial.nodes() > ClusterTrial::kNodesMax) {
-    loader.problems.push_back("--try-cluster starts at most " + to_text(ClusterTrial::kNodesMax) +
-                              " nodes, and these would be " + to_text(line.trial.nodes()));
+    loader.problems.push_back(
+        formatted("--try-cluster starts at most {} nodes, and these would be {}",
+                  ClusterTrial::kNodesMax, line.trial.nodes()));
   }
   read_trial_http_ports(line.trial, loader);
   line.trial.password = loader.options.requirepass;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/text.h"
 #include "config/option_table.h"
 #include "config/reference.h"
 

@@ -1,6 +1,5 @@
 #include "config/kept_settings.h"
 
-#include <algorithm>
 #include <vector>
 
 #include "base/numbers.h"
@@ -12,21 +11,32 @@ namespace cobnut {
 namespace {
 
 constexpr Bytes kKeptHeading = "cobnut-settings ", kKeptFormat = "1 ", kKeptChecksum = "checksum ";
+constexpr char kUnknownBasis[] = "unknown";
+constexpr Bytes kOutrankedMark = "edited ";
 
 std::string checksum_line_of(Bytes text) {
   return std::string(kKeptChecksum) + hex_digits(sha1(text)) + "\n";
 }
 
-Bytes take_kept_line(Bytes& text) {
-  const Bytes line = text.substr(0, text.find('\n'));
-  text.remove_prefix(std::min(line.size() + 1, text.size()));
-  return line;
+std::string text_of_basis(const SettingBasis& basis) {
+  return std::string(basis.is_outranked ? kOutrankedMark : "") +
+         basis.digest.value_or(kUnknownBasis) + (basis.rules ? " " + *basis.rules : "");
+}
+
+// Accepts any text, and text_of_basis() returns that text again.
+SettingBasis basis_of_text(Bytes text) {
+  SettingBasis basis{.is_outranked = text.starts_with(kOutrankedMark)};
+  if (basis.is_outranked) text.remove_prefix(kOutrankedMark.size());
+  const size_t blank = text.find(' ');
+  if (const Bytes digest = text.substr(0, blank); digest != kUnknownBasis) basis.digest = digest;
+  if (blank != Bytes::npos) basis.rules = text.substr(blank + 1);
+  return basis;
 }
 
 std::string kept_line_of(const SettingName& name, const KeptSetting& entry) {
   const std::string flags = {entry.is_by_local_client ? 'l' : '-', entry.is_forbidden ? 'f' : '-'};
   return std::string(name_of(name.kind)) + " " + in_quotes(name.name) + " " + to_text(entry.stamp) +
-         " " + flags + " " + in_quotes(entry.basis) +
+         " " + flags + " " + in_quotes(text_of_basis(entry.basis)) +
          (entry.value ? " " + in_quotes(*entry.value) : "") + "\n";
 }
 
@@ -38,7 +48,7 @@ bool add_kept_line(Bytes line, KeptSettings& kept) {
   const Bytes flags = words[3];
   if (!kind || !stamp || flags.size() != 2) return false;
   const KeptSetting entry{words.size() == 6 ? SettingValue(words[5]) : std::nullopt, *stamp,
-                          flags[0] == 'l', flags[1] == 'f', words[4]};
+                          flags[0] == 'l', flags[1] == 'f', basis_of_text(words[4])};
   return kept.entries.emplace(SettingName{*kind, words[1]}, entry).second;
 }
 
@@ -78,11 +88,11 @@ Result<KeptSettings> KeptSettings::of(Bytes text) {
   Bytes rest = text.substr(0, text.rfind(kKeptChecksum));
   if (text.substr(rest.size()) != checksum_line_of(rest)) return Error{"its checksum is wrong"};
   const auto version =
-      SettingsVersion::of(take_kept_line(rest).substr(kKeptHeading.size() + kKeptFormat.size()));
+      SettingsVersion::of(take_until(rest, '\n').substr(kKeptHeading.size() + kKeptFormat.size()));
   if (!version) return Error{"its line 1 is malformed"};
   KeptSettings kept{*version};
   for (size_t number = 2; !rest.empty(); number++) {
-    if (!add_kept_line(take_kept_line(rest), kept))
+    if (!add_kept_line(take_until(rest, '\n'), kept))
       return Error{"its line " + to_text(number) + " is malformed"};
   }
   return kept;

@@ -4,6 +4,8 @@
 //   cobnut-settings 1 EPOCH SERIAL ID
 //   KIND NAME STAMP FLAGS BASIS [VALUE]     one line for each setting, in the quotes of redis.conf
 //   checksum SHA1                           of all that stands before this line
+//
+// BASIS is one quoted word: "[edited ]DIGEST[ RULES]". DIGEST may be `unknown`.
 #pragma once
 
 #include <compare>
@@ -27,6 +29,15 @@ struct SettingsVersion {
   auto operator<=>(const SettingsVersion&) const = default;
 };
 
+// What this server's files said of a setting when it was kept. A later edit is detected against it.
+struct SettingBasis {
+  std::optional<std::string> digest;  // from digest_of_value(), or nullopt if it is unknown
+  SettingValue rules;                 // A user's rules show which of them a later edit changes.
+  bool is_outranked = false;          // The files have been edited since, and take precedence.
+
+  bool operator==(const SettingBasis&) const = default;
+};
+
 struct KeptSetting {
   SettingValue value;
   uint64_t stamp = 0;  // It is higher for a later change.
@@ -35,12 +46,9 @@ struct KeptSetting {
 
   // -- The other fields belong to one server, and do not travel.
   bool is_forbidden = false;  // It changes a protected field, which this server does not allow.
-  // What this server's files said of the setting when it was kept: a digest, and a user's rules.
-  std::string basis = kUnknownBasis;
-  static constexpr char kUnknownBasis[] = "unknown";
-  static constexpr char kEditedMark[] = "edited ";  // It precedes a basis that the files have left.
+  SettingBasis basis;
 
-  bool is_outranked() const { return basis.starts_with(kEditedMark); }
+  bool is_outranked() const { return basis.is_outranked; }
   bool is_same_change(const KeptSetting& other) const {
     return stamp == other.stamp && value == other.value;
   }

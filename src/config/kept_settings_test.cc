@@ -8,7 +8,7 @@ namespace {
 KeptSettings some_kept_settings() {
   KeptSettings kept{{3, 7, INT64_MAX}};
   kept.entries[{SettingKind::kOption, "timeout"}] = {"300", 1};
-  kept.entries[{SettingKind::kOption, "masterauth"}] = {"", 2, true, false, "none"};
+  kept.entries[{SettingKind::kOption, "masterauth"}] = {"", 2, true, false, {"none"}};
   kept.entries[{SettingKind::kUser, "gone"}] = {std::nullopt, 3};
   kept.entries[{SettingKind::kMap, std::string("a\nchecksum \"\0\xff*", 15)}] = {"ttl 5m\n", 4,
                                                                                  false, true};

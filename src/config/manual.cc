@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/markdown.h"
+#include "base/text.h"
 #include "config/flags.h"
 #include "config/option_table.h"
 #include "config/reference.h"
@@ -44,8 +45,8 @@ std::string manual_of_maps() {
 
 // After --map and the name, it offers the fields, except where a value must follow.
 std::string completion_of_maps() {
-  std::string fields;
-  for (const MapField& field : map_fields()) (fields += fields.empty() ? "" : " ") += field.name;
+  const std::string fields =
+      join(map_fields(), " ", [](const MapField& each) { return each.name; });
   return "  local flag=$COMP_CWORD fields=\"" + fields +
          "\"\n"
          "  while ((flag > 0)) && [[ ${COMP_WORDS[flag]} != --* ]]; do flag=$((flag - 1)); done\n"

@@ -1,6 +1,7 @@
 // Whether maps fit the other options of the server.
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/failover_options.h"
@@ -171,7 +172,7 @@ Status check_map(const MapDefinition& map, const Options& options) {
 
 Status check_maps(const Options& options) {
   if (options.maps.size() > kMapsMax)
-    return Error{"a server has at most " + std::to_string(kMapsMax) + " maps"};
+    return Error{formatted("a server has at most {} maps", kMapsMax)};
   for (const MapDefinition& map : options.maps) {
     RETURN_IF_ERROR(check_map(map, options));
   }

@@ -1,6 +1,7 @@
 // Whether maps fit the other options: at the start, and after CONFIG SET.
 #include <doctest/doctest.h>
 
+#include "base/text.h"
 #include "config/config_command.h"
 #include "config/map_fields.h"
 #include "config/redis_conf.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/durations.h"
@@ -188,6 +189,46 @@ constexpr MapField store_time(Bytes name, Bytes doc) {
           .is_short_time = true};
 }
 
+// Follows a path of members, such as Map::store and then StoreSource::follows.
+template <auto kMember, auto... kRest>
+auto& member_at(auto& object) {
+  if constexpr (sizeof...(kRest) == 0) {
+    return object.*kMember;
+  } else {
+    return member_at<kRest...>(object.*kMember);
+  }
+}
+
+template <auto... kPath>
+constexpr MapField yes_or_no_field(Bytes name, Bytes doc) {
+  return {
+      .name = name,
+      .read = [](Map& map, Bytes text) { return read_yes_or_no(text, member_at<kPath...>(map)); },
+      .text = [](const Map& map) { return std::string(member_at<kPath...>(map) ? "yes" : "no"); },
+      .allowed = "yes or no",
+      .doc = doc};
+}
+
+template <const auto& kNames, auto... kPath>
+constexpr MapField enumerated_field(Bytes name, Bytes allowed, Bytes doc, Bytes alias = {}) {
+  return {
+      .name = name,
+      .alias = alias,
+      .read = [](Map& map,
+                 Bytes text) { return read_enumerator(kNames, text, member_at<kPath...>(map)); },
+      .text =
+          [](const Map& map) {
+            return enumerator_text(kNames, std::optional(member_at<kPath...>(map)));
+          },
+      .allowed = allowed,
+      .doc = doc};
+}
+
+constexpr MapField guarded_field(MapField field) {
+  field.guarded = true;
+  return field;
+}
+
 constexpr MapField kMapFields[] = {
     {.name = "ttl",
      .alias = "time-to-live-seconds",
@@ -195,11 +236,9 @@ constexpr MapField kMapFields[] = {
      .text = [](const Map& map) { return duration_text(map.ttl_ms); },
      .allowed = "a duration of at most 100 years, such as 500ms, 90s, 5m, 12h or 7d, or none",
      .doc = "The TTL of keys that are written without one."},
-    {.name = "ttl-on",
-     .read = [](Map& map, Bytes text) { return read_enumerator(kTtlOnNames, text, map.ttl_on); },
-     .text = [](const Map& map) { return enumerator_text<TtlOn>(kTtlOnNames, map.ttl_on); },
-     .allowed = "create or write",
-     .doc = "Whether a key gets the map's TTL when it is created or replaced, or at every write."},
+    enumerated_field<kTtlOnNames, &Map::ttl_on>(
+        "ttl-on", "create or write",
+        "Whether a key gets the map's TTL when it is created or replaced, or at every write."),
     {.name = "max-idle",
      .alias = "max-idle-seconds",
      .read = read_max_idle,
@@ -211,32 +250,22 @@ constexpr MapField kMapFields[] = {
      .text = [](const Map& map) { return map_size_text(map.max_size); },
      .allowed = "a size such as 2gb, a share of maxmemory such as 40%, a number of keys, or none",
      .doc = "The limit of the map on this node."},
-    {.name = "eviction",
-     .alias = "eviction-policy",
-     .read = [](Map& map,
-                Bytes text) { return read_enumerator(kMapEvictionNames, text, map.eviction); },
-     .text = [](const Map& map) { return enumerator_text(kMapEvictionNames, map.eviction); },
-     .allowed = "lru, lfu, random, ttl, none or server",
-     .doc = "Which keys of the map are evicted. With none, a full map refuses writes."},
-    {.name = "compression",
-     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.compression); },
-     .text = [](const Map& map) { return std::string(map.compression ? "yes" : "no"); },
-     .allowed = "yes or no",
-     .doc = "Whether strings and the inner blocks of lists and streams are kept compressed in "
-            "memory. Strings use dictionaries of the map's own."},
-    {.name = "persistence",
-     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.persistence); },
-     .text = [](const Map& map) { return std::string(map.persistence ? "yes" : "no"); },
-     .allowed = "yes or no",
-     .doc = "Whether the keys are written to the append-only log. In a failover group they always "
-            "are."},
-    {.name = "appendfsync",
-     .read = [](Map& map,
-                Bytes text) { return read_enumerator(kMapFsyncNames, text, map.appendfsync); },
-     .text = [](const Map& map) { return enumerator_text(kMapFsyncNames, map.appendfsync); },
-     .allowed = "always, everysec, no or server",
-     .doc = "Under a stronger policy of the server, with everysec writes wait only for the kernel, "
-            "and with no for nothing."},
+    enumerated_field<kMapEvictionNames, &Map::eviction>(
+        "eviction", "lru, lfu, random, ttl, none or server",
+        "Which keys of the map are evicted. With none, a full map refuses writes.",
+        "eviction-policy"),
+    yes_or_no_field<&Map::compression>(
+        "compression",
+        "Whether strings and the inner blocks of lists and streams are kept compressed in "
+        "memory. Strings use dictionaries of the map's own."),
+    yes_or_no_field<&Map::persistence>(
+        "persistence",
+        "Whether the keys are written to the append-only log. In a failover group they always "
+        "are."),
+    enumerated_field<kMapFsyncNames, &Map::appendfsync>(
+        "appendfsync", "always, everysec, no or server",
+        "Under a stronger policy of the server, with everysec writes wait only for the kernel, "
+        "and with no for nothing."),
     {.name = "backup-count",
      .read = read_map_backup_count,
      .text =
@@ -269,26 +298,15 @@ constexpr MapField kMapFields[] = {
     store_text<&StoreSource::columns>("columns",
                                       "The columns of value, or of key, value and any expiry. No "
                                       "value, * or (a, b) gives hashes."),
-    {.name = "strip-prefix",
-     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.strips_prefix); },
-     .text = [](const Map& map) { return std::string(map.store.strips_prefix ? "yes" : "no"); },
-     .allowed = "yes or no",
-     .doc = "Whether the store sees keys without the prefix of the map.",
-     .guarded = true},
+    guarded_field(yes_or_no_field<&Map::store, &StoreSource::strips_prefix>(
+        "strip-prefix", "Whether the store sees keys without the prefix of the map.")),
     store_text<&StoreSource::load_sql>(
         "load", "SQL of your own that reads rows. With none, the application fills the map."),
     store_text<&StoreSource::save_sql>("save", "SQL of your own that writes a row."),
     store_text<&StoreSource::delete_sql>("delete", "SQL of your own that deletes a row."),
-    {.name = "write",
-     .read = [](Map& map,
-                Bytes text) { return read_enumerator(kStoreWriteNames, text, map.store.write); },
-     .text =
-         [](const Map& map) {
-           return enumerator_text<StoreWrite>(kStoreWriteNames, map.store.write);
-         },
-     .allowed = "through, behind or none",
-     .doc = "Whether a write reaches the store before its reply, after it, or not at all.",
-     .guarded = true},
+    guarded_field(enumerated_field<kStoreWriteNames, &Map::store, &StoreSource::write>(
+        "write", "through, behind or none",
+        "Whether a write reaches the store before its reply, after it, or not at all.")),
     store_time<&StoreTuning::write_delay_ms>("write-delay",
                                              "How long write-behind gathers changes."),
     store_text<&StoreSource::writer>(
@@ -298,28 +316,15 @@ constexpr MapField kMapFields[] = {
                                             "How long a client waits for the store."),
     store_time<&StoreTuning::absent_ttl_ms>(
         "store-absent-ttl", "How long the server remembers that there is no such row."),
-    {.name = "store-on-error",
-     .read =
-         [](Map& map, Bytes text) {
-           return read_enumerator(kStoreOnErrorNames, text, map.store_tuning.on_error);
-         },
-     .text =
-         [](const Map& map) {
-           return enumerator_text<StoreOnError>(kStoreOnErrorNames, map.store_tuning.on_error);
-         },
-     .allowed = "error or miss",
-     .doc = "What a read gets when its load fails."},
+    enumerated_field<kStoreOnErrorNames, &Map::store_tuning, &StoreTuning::on_error>(
+        "store-on-error", "error or miss", "What a read gets when its load fails."),
     {.name = "store-queue",
      .read = read_store_queue,
      .text = [](const Map& map) { return to_text(map.store_tuning.queue_keys); },
      .allowed = "a whole number from 1 on",
      .doc = "This many keys may wait for the store before writers have to wait too."},
-    {.name = "follow",
-     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.follows); },
-     .text = [](const Map& map) { return std::string(map.store.follows ? "yes" : "no"); },
-     .allowed = "yes or no",
-     .doc = "Whether a key is dropped when anybody changes its row in the store.",
-     .guarded = true},
+    guarded_field(yes_or_no_field<&Map::store, &StoreSource::follows>(
+        "follow", "Whether a key is dropped when anybody changes its row in the store.")),
     store_text<&StoreSource::follow_tables>("follow-tables",
                                             "The tables that a value is made from, each with its "
                                             "column of keys, or with a path such as "
@@ -330,57 +335,22 @@ constexpr MapField kMapFields[] = {
      .allowed = "a duration from 1s to 1d",
      .doc = "With follow, a read shows each commit that is older than this, or gets an error.",
      .is_short_time = true},
-    {.name = "value-type",
-     .read =
-         [](Map& map, Bytes text) {
-           return read_enumerator(kValueTypeNames, text, map.store.value_type);
-         },
-     .text =
-         [](const Map& map) {
-           return enumerator_text<StoreValueType>(kValueTypeNames, map.store.value_type);
-         },
-     .allowed = "string or json",
-     .doc = "Whether the value of a row is a string or a JSON document.",
-     .guarded = true},
-    {.name = "tier",
-     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.tier); },
-     .text = [](const Map& map) { return std::string(map.tier ? "yes" : "no"); },
-     .allowed = "yes or no",
-     .doc = "Whether cold values move to tier-dir at a memory limit, before any key is evicted."},
-    {.name = "sql-time-zone",
-     .read =
-         [](Map& map, Bytes text) {
-           return read_enumerator(kSqlTimeZoneNames, text, map.store.sql_time_zone);
-         },
-     .text =
-         [](const Map& map) {
-           return enumerator_text<SqlTimeZone>(kSqlTimeZoneNames, map.store.sql_time_zone);
-         },
-     .allowed = "utc or database",
-     .doc = "The time zone in which MySQL runs SQL of your own.",
-     .guarded = true},
-    {.name = "insert",
-     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.inserts); },
-     .text = [](const Map& map) { return std::string(map.store.inserts ? "yes" : "no"); },
-     .allowed = "yes or no",
-     .doc = "Whether a write may insert a row into a SQL table.",
-     .guarded = true},
-    {.name = "mirror",
-     .read = [](Map& map, Bytes text) { return read_yes_or_no(text, map.store.mirrors); },
-     .text = [](const Map& map) { return std::string(map.store.mirrors ? "yes" : "no"); },
-     .allowed = "yes or no",
-     .doc = "Whether a followed map keeps all rows of its table, so that searches see them all.",
-     .guarded = true},
-    {.name = "triggers",
-     .read = [](Map& map,
-                Bytes text) { return read_enumerator(kTriggersNames, text, map.store.triggers); },
-     .text =
-         [](const Map& map) {
-           return enumerator_text<StoreTriggers>(kTriggersNames, map.store.triggers);
-         },
-     .allowed = "any or own-row",
-     .doc = "Which rows the triggers of a SQL table use. With own-row, other writes may overtake.",
-     .guarded = true},
+    guarded_field(enumerated_field<kValueTypeNames, &Map::store, &StoreSource::value_type>(
+        "value-type", "string or json",
+        "Whether the value of a row is a string or a JSON document.")),
+    yes_or_no_field<&Map::tier>(
+        "tier",
+        "Whether cold values move to tier-dir at a memory limit, before any key is evicted."),
+    guarded_field(enumerated_field<kSqlTimeZoneNames, &Map::store, &StoreSource::sql_time_zone>(
+        "sql-time-zone", "utc or database", "The time zone in which MySQL runs SQL of your own.")),
+    guarded_field(yes_or_no_field<&Map::store, &StoreSource::inserts>(
+        "insert", "Whether a write may insert a row into a SQL table.")),
+    guarded_field(yes_or_no_field<&Map::store, &StoreSource::mirrors>(
+        "mirror",
+        "Whether a followed map keeps all rows of its table, so that searches see them all.")),
+    guarded_field(enumerated_field<kTriggersNames, &Map::store, &StoreSource::triggers>(
+        "triggers", "any or own-row",
+        "Which rows the triggers of a SQL table use. With own-row, other writes may overtake.")),
 };
 
 }  // namespace
@@ -399,7 +369,7 @@ const MapField* find_map_field(Bytes name) {
 // Every configuration file can hold such a name, since TOML must be UTF-8.
 Status check_map_name(Bytes name) {
   if (name.size() > kMapNameBytesMax)
-    return Error{"the name of a map has at most " + std::to_string(kMapNameBytesMax) + " bytes"};
+    return Error{formatted("the name of a map has at most {} bytes", kMapNameBytesMax)};
   if (!is_utf8(name)) return Error{"the name of a map must be UTF-8"};
   if (database_of_map(name) || (!name.empty() && name.find('*') == name.size() - 1)) return Ok{};
   return Error{
@@ -414,8 +384,7 @@ bool may_hold_password(Bytes text) {
 Status set_map_field(MapDefinition& map, Bytes field, Bytes text) {
   const MapField* const row = find_map_field(field);
   if (row == nullptr) {
-    std::string known;
-    for (const MapField& each : kMapFields) (known += known.empty() ? "" : ", ") += each.name;
+    const auto known = join(kMapFields, ", ", [](const MapField& each) { return each.name; });
     const Bytes shown = may_hold_password(field) ? "(hidden)" : field;
     return Error{"a map has no field '" + printable(shown, kMapTextShown) + "': its fields are " +
                  known};

@@ -1,6 +1,7 @@
 // Maps from TOML, redis.conf and flags.
 #include <doctest/doctest.h>
 
+#include "base/text.h"
 #include "config/config_file.h"
 #include "config/flags.h"
 #include "config/map_fields.h"

@@ -5,9 +5,8 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
-#include <cstdio>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/version.h"
@@ -33,11 +32,6 @@ bool is_bind_address(Bytes text) {
          inet_pton(AF_INET6, address.c_str(), &ip6) == 1;
 }
 
-bool is_hostname_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-         c == '.';
-}
-
 }  // namespace
 
 Bytes backups_without_cluster(const Options& options) {
@@ -49,6 +43,13 @@ Bytes backups_without_cluster(const Options& options) {
 bool must_hide_value(const Option& option, Bytes text) {
   const bool is_url = option.check == check_archive_url || option.check == check_archive_endpoint;
   return option.secret || (is_url && url_may_hold_credentials(text));
+}
+
+bool is_alphanumeric_with(Bytes signs, Bytes text) {
+  return std::ranges::all_of(text, [&](char c) {
+    const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+    return is_letter || (c >= '0' && c <= '9') || signs.contains(c);
+  });
 }
 
 std::string check_bind(std::string& text) {
@@ -64,12 +65,8 @@ std::string check_bind(std::string& text) {
 // CONFIG REWRITE writes the words without quotes.
 std::string check_address_globs(std::string& text) {
   const std::vector<std::string> globs = split_words(text);
-  const auto fits = [](char c) {
-    return isalnum(static_cast<unsigned char>(c)) != 0 ||
-           Bytes(".:-_%*?[]^").find(c) != Bytes::npos;
-  };
   for (const std::string& glob : globs) {
-    if (!std::ranges::all_of(glob, fits))
+    if (!is_alphanumeric_with(".:-_%*?[]^", glob))
       return "it must be patterns of address:port, such as 10.0.1.*:6379";
   }
   text = join(globs, " ");
@@ -79,7 +76,7 @@ std::string check_address_globs(std::string& text) {
 std::string check_unixsocket(std::string& text) {
   constexpr size_t kMax = sizeof(sockaddr_un::sun_path) - 1;
   if (text.size() <= kMax) return {};
-  return "the path is longer than " + std::to_string(kMax) + " bytes";
+  return formatted("the path is longer than {} bytes", kMax);
 }
 
 std::string check_requirepass(std::string& text) {
@@ -113,9 +110,7 @@ std::string check_percentiles(std::string& text) {
     if (!percentile) return "Invalid latency-tracking-info-percentiles parameters";
     if (!(*percentile >= 0 && *percentile <= 100))
       return "latency-tracking-info-percentiles parameters should sit between [0.0,100.0]";
-    char digits[32];
-    snprintf(digits, sizeof digits, "%g", *percentile);
-    shown.emplace_back(digits);
+    shown.push_back(formatted("{:g}", *percentile));
   }
   text = join(shown, " ");
   return {};
@@ -171,7 +166,7 @@ std::string check_appenddirname(std::string& text) {
 
 std::string check_hostname(std::string& text) {
   if (text.size() > kHostnameMax) return "Hostnames must be less than 256 characters";
-  if (std::ranges::all_of(text, is_hostname_character)) return {};
+  if (is_alphanumeric_with("-.", text)) return {};
   return "Hostnames may only contain alphanumeric characters, hyphens or dots";
 }
 
@@ -186,10 +181,7 @@ std::string check_hostnames(std::string& text) {
 
 // It has to fit into the header of a message, and into a line of nodes.conf.
 std::string check_announced_ip(std::string& text) {
-  const auto fits = [](unsigned char c) {
-    return isalnum(c) || Bytes(".:-_%").find(static_cast<char>(c)) != Bytes::npos;
-  };
-  return text.size() < INET6_ADDRSTRLEN && std::ranges::all_of(text, fits)
+  return text.size() < INET6_ADDRSTRLEN && is_alphanumeric_with(".:-_%", text)
              ? ""
              : "must be an IP address or a hostname of at most 45 characters";
 }
@@ -276,17 +268,17 @@ std::string check_shutdown_words(std::string& text) {
 std::string maxmemory_warning(const Options& options) {
   constexpr uint64_t kLeast = 1 << 20;  // bytes. Below it Redis warns, too
   if (options.maxmemory == 0 || options.maxmemory >= kLeast) return {};
-  return "is a limit of " + std::to_string(options.maxmemory) +
-         " bytes, in which hardly any key has room: write 512mb for megabytes, and 75% for a share "
-         "of the memory";
+  return formatted(
+      "is a limit of {} bytes, in which hardly any key has room: write 512mb for megabytes, and "
+      "75% for a share of the memory",
+      options.maxmemory);
 }
 
 std::string maxmemory_warning(const Options& options, uint64_t used_bytes) {
   if (options.maxmemory == 0 || options.maxmemory >= used_bytes) return {};
   const bool evicts = options.maxmemory_policy != "noeviction";
-  return "is a limit of " + std::to_string(options.maxmemory) + " bytes, and " +
-         std::to_string(used_bytes) +
-         " are used: " + (evicts ? "keys are evicted" : "commands that need memory get an error");
+  return formatted("is a limit of {} bytes, and {} are used: {}", options.maxmemory, used_bytes,
+                   evicts ? "keys are evicted" : "commands that need memory get an error");
 }
 
 bool saves_dump(const Options& options) {

@@ -31,6 +31,9 @@ Bytes backups_without_cluster(const Options& options);
 // Whether messages and logs must leave out this value of the option.
 bool must_hide_value(const Option& option, Bytes text);
 
+// Whether the text has only ASCII letters, digits and these signs. An empty text passes.
+bool is_alphanumeric_with(Bytes signs, Bytes text);
+
 std::string check_bind(std::string& text);
 std::string check_unixsocket(std::string& text);
 std::string check_requirepass(std::string& text);

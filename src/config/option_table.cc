@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <unordered_map>
-#include <utility>
 
 #include "base/text.h"
 
@@ -26,38 +25,18 @@ size_t distance(Bytes a, Bytes b) {
   return row[y.size()];
 }
 
-// After the last row of its table, so that the rows of a table stand together.
-void add_row(std::vector<Option>& all, const Option& row) {
-  const auto last = std::ranges::find(all.rbegin(), all.rend(), row.table, &Option::table);
-  all.insert(last == all.rend() ? all.end() : last.base(), row);
-}
-
-// Files that have these options in the table that their rows name go on working.
-void add_topic(std::vector<Option>& all, Bytes table, std::span<const Option> rows) {
-  for (Option row : rows) {
-    if (row.table != table) row.second_table = std::exchange(row.table, table);
-    add_row(all, row);
-  }
-}
-
 }  // namespace
 
 std::span<const Option> option_table() {
   static const std::vector<Option> table = [] {
     std::vector<Option> all;
-    for (const std::span<const Option> rows :
-         {effective_rows(), log_rows(), persistence_rows(), archive_rows(), backup_rows()})
-      all.insert(all.end(), rows.begin(), rows.end());
-    all.insert(std::ranges::find(all, "memory", &Option::table), type_rows().begin(),
-               type_rows().end());
-    add_topic(all, "memory", tier_rows());
-    add_topic(all, "process", settings_rows());
-    add_topic(all, "security", user_rows());
-    add_topic(all, "replication", replication_rows());
-    add_topic(all, "failover", failover_rows());
-    add_topic(all, "cluster", cluster_rows());
-    add_topic(all, "tls", tls_rows());
-    for (const Option& row : redis_rows()) add_row(all, row);
+    for (const OptionTopic& topic : option_topics()) {
+      for (Option row : topic.rows) {
+        if (row.table.empty() && row.second_table.empty()) row.second_table = topic.second_table;
+        row.table = topic.table;
+        all.push_back(row);
+      }
+    }
     return all;
   }();
   return table;

@@ -64,7 +64,7 @@ enum class Runtime : uint8_t {
 };
 
 struct Option {
-  Bytes table;  // the TOML table that holds the option
+  Bytes table;  // the TOML table that holds the option; option_table() takes it from the topic
   Bytes name;   // TOML key, redis.conf name, flag without its dashes
   OptionField field;
   OptionUnit unit = OptionUnit::kNone;
@@ -112,22 +112,26 @@ struct Option {
 std::span<const Option> option_table();  // grouped by table
 const Option* find_option(Bytes name);   // by redis.conf name, any case; nullptr: unknown
 
-// The rows that have an effect, and the other ones of Redis and Valkey. option_table() is all of
-// them. It gives those about users, replication, clusters and TLS the table of their topic.
-std::span<const Option> effective_rows();
+// The rows of one subject. A table may have several topics, which then follow each other.
+struct OptionTopic {
+  Bytes table;
+  std::span<const Option> rows;
+  // Files that have the options in this table go on working. A row opts out by naming its `table`.
+  Bytes second_table = {};
+};
+std::vector<OptionTopic> option_topics();  // in the order of option_table()
+
 std::span<const Option> log_rows();
 std::span<const Option> type_rows();
 std::span<const Option> tier_rows();
 std::span<const Option> persistence_rows();
 std::span<const Option> archive_rows();
 std::span<const Option> backup_rows();
-std::span<const Option> settings_rows();
-std::span<const Option> user_rows();
 std::span<const Option> replication_rows();
 std::span<const Option> cluster_rows();
 std::span<const Option> failover_rows();
 std::span<const Option> tls_rows();
-std::span<const Option> redis_rows();
+std::span<const Option> redis_rows();  // the options of Redis and Valkey that have no effect
 
 // The value as CONFIG GET and redis.conf write it.
 std::string option_text(const Options& options, const Option& option);
@@ -152,8 +156,5 @@ std::string option_allowed(const Option& option);  // "a whole number from 0 to 
 
 // The known full name nearest to what was written, or nothing when none is near.
 std::string nearest_option(Bytes written);
-
-std::vector<std::string> split_words(Bytes text);  // at blanks
-std::string join(std::span<const std::string> words, Bytes separator);
 
 }  // namespace cobnut

@@ -2,6 +2,7 @@
 #include <bit>
 #include <climits>
 
+#include "base/format.h"
 #include "base/machine_memory.h"
 #include "base/numbers.h"
 #include "base/text.h"
@@ -9,19 +10,6 @@
 
 namespace cobnut {
 namespace {
-
-std::string join_names(std::span<const Bytes> names) {
-  std::string text;
-  for (Bytes name : names) (text += text.empty() ? "" : ", ") += name;
-  return text;
-}
-
-std::string octal(int64_t value) {
-  std::string digits;
-  do digits.insert(digits.begin(), static_cast<char>('0' + value % 8));
-  while ((value /= 8) > 0);
-  return digits;
-}
 
 std::optional<int64_t> parse_octal(Bytes text) {
   if (text.empty() || text.size() > 10) return std::nullopt;
@@ -35,10 +23,9 @@ std::optional<int64_t> parse_octal(Bytes text) {
 
 // "argument must be between 0 and 777 inclusive"
 ValueError out_of_range(const Option& option) {
-  const bool is_octal = option.unit == OptionUnit::kOctal;
-  const std::string max =
-      is_octal ? octal(static_cast<int64_t>(option.max)) : std::to_string(option.max);
-  return {"argument must be between " + std::to_string(option.min) + " and " + max + " inclusive",
+  const std::string max = option.unit == OptionUnit::kOctal ? formatted("{:o}", option.max)
+                                                            : std::to_string(option.max);
+  return {formatted("argument must be between {} and {} inclusive", option.min, max),
           "must be " + option_allowed(option)};
 }
 
@@ -93,7 +80,7 @@ struct Setter {
     for (index = 0; index < option.names.size(); index++) {
       if (equal_ignore_case(option.names[index], text)) return std::nullopt;
     }
-    return refuse("argument(s) must be one of the following: " + join_names(option.names));
+    return refuse("argument(s) must be one of the following: " + join(option.names, ", "));
   }
   // What a check refuses, it says in words that serve everywhere.
   ParseOutcome check(std::string& value) const {
@@ -210,8 +197,7 @@ struct Setter {
 };
 
 std::string limit_text(Bytes name, const OutputLimit& limit) {
-  return std::string(name) + " " + std::to_string(limit.hard) + " " + std::to_string(limit.soft) +
-         " " + std::to_string(limit.soft_seconds);
+  return formatted("{} {} {} {}", name, limit.hard, limit.soft, limit.soft_seconds);
 }
 
 struct Printer {
@@ -220,7 +206,7 @@ struct Printer {
 
   std::string operator()(bool Options::*field) const { return options.*field ? "yes" : "no"; }
   std::string operator()(int64_t Options::*field) const {
-    if (option.unit == OptionUnit::kOctal) return octal(options.*field);
+    if (option.unit == OptionUnit::kOctal) return formatted("{:o}", options.*field);
     return std::to_string(options.*field);
   }
   std::string operator()(uint64_t Options::*field) const { return std::to_string(options.*field); }
@@ -277,51 +263,28 @@ std::string option_allowed(const Option& option) {
   if (option.is_bool()) return "yes or no";
   if (option.is_limit())
     return "'normal', 'replica' or 'pubsub', a hard limit, a soft limit and seconds";
-  if (!option.names.empty()) return "one of " + join_names(option.names);
+  if (!option.names.empty()) return "one of " + join(option.names, ", ");
   if (option.name == "http-hosts") return "names of hosts";
   if (option.is_list()) return "one or more addresses";
   if (option.unit == OptionUnit::kOctal)
-    return "octal digits from 0 to " + octal(static_cast<int64_t>(option.max));
+    return formatted("octal digits from 0 to {:o}", option.max);
   if (option.power_of_two)
-    return "a power of two from " + std::to_string(option.min) + " to " +
-           std::to_string(option.max) + " bytes";
+    return formatted("a power of two from {} to {} bytes", option.min, option.max);
   if (option.unit == OptionUnit::kMemory) {
     const std::string size = option.percent != nullptr
                                  ? "bytes, a number with k, kb, m, mb, g or gb, or 1% to 100%"
                                  : "bytes, or a number with k, kb, m, mb, g or gb";
-    return option.min <= 0 ? size : size + ", at least " + std::to_string(option.min);
+    return option.min <= 0 ? size : formatted("{}, at least {}", size, option.min);
   }
   if (!option.is_number()) return "text";
   if (option.excludes_bounds)
-    return "a number above " + std::to_string(option.min) + " and below " +
-           std::to_string(option.max);
-  if (option.is_real())
-    return "a number from " + std::to_string(option.min) + " to " + std::to_string(option.max);
+    return formatted("a number above {} and below {}", option.min, option.max);
+  if (option.is_real()) return formatted("a number from {} to {}", option.min, option.max);
   std::string text = option.unit == OptionUnit::kSeconds        ? "seconds"
                      : option.unit == OptionUnit::kMilliseconds ? "milliseconds"
                      : option.unit == OptionUnit::kMicroseconds ? "microseconds"
                                                                 : "a whole number";
-  return text + " from " + std::to_string(option.min) + " to " + std::to_string(option.max);
-}
-
-std::vector<std::string> split_words(Bytes text) {
-  std::vector<std::string> words;
-  for (;;) {
-    const size_t begin = text.find_first_not_of(" \t");
-    if (begin == Bytes::npos) return words;
-    text.remove_prefix(begin);
-    words.emplace_back(text.substr(0, text.find_first_of(" \t")));
-    text.remove_prefix(words.back().size());
-  }
-}
-
-std::string join(std::span<const std::string> words, Bytes separator) {
-  std::string text;
-  for (size_t i = 0; i < words.size(); i++) {
-    if (i > 0) text += separator;
-    text += words[i];
-  }
-  return text;
+  return formatted("{} from {} to {}", text, option.min, option.max);
 }
 
 }  // namespace cobnut

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/modules.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
@@ -32,8 +33,8 @@ std::vector<std::string> files_of(const std::string& path) {
 
 void include(const std::string& name, const Setting& written, ConfigLoader& loader) {
   if (loader.depth >= kIncludesMax) {
-    loader.problems.push_back(written.message("files include each other more than " +
-                                              std::to_string(kIncludesMax) + " deep"));
+    loader.problems.push_back(
+        written.message(formatted("files include each other more than {} deep", kIncludesMax)));
     return;
   }
   const std::vector<std::string> paths = files_of(loader.path(name));
@@ -133,16 +134,6 @@ Bytes why_not_loaded(Bytes module_path) {
   return is_named("redistimeseries") ? "there are no time series, so TS commands fail" : "";
 }
 
-// "100mb" where that is exact, as Redis writes sizes.
-std::string memory_text(Bytes digits) {
-  const uint64_t bytes = parse_uint(digits).value_or(0);
-  for (const auto& [name, shift] :
-       {std::pair("gb", 30), std::pair("mb", 20), std::pair("kb", 10)}) {
-    if (bytes != 0 && bytes % (1ull << shift) == 0) return std::to_string(bytes >> shift) + name;
-  }
-  return std::string(digits);
-}
-
 }  // namespace
 
 void read_arguments(const std::string& name, const std::vector<std::string>& values,
@@ -188,11 +179,8 @@ void read_arguments(const std::string& name, const std::vector<std::string>& val
 
 void read_redis_conf(Bytes text, const std::string& path, ConfigLoader& loader) {
   for (size_t number = 1; !text.empty(); number++) {
-    const size_t end = std::min(text.find('\n'), text.size());
-    const Bytes line = trimmed(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (!line.empty() && line[0] != '#')
-      read_line(line, path + ":" + std::to_string(number), loader);
+    const Bytes line = trimmed(take_until(text, '\n'));
+    if (!line.empty() && line[0] != '#') read_line(line, formatted("{}:{}", path, number), loader);
   }
 }
 
@@ -209,6 +197,15 @@ std::string conf_word(Bytes word) {
   return is_plain && !word.empty() ? std::string(word) : in_quotes(word);
 }
 
+std::string size_with_unit(Bytes digits) {
+  const uint64_t bytes = parse_uint(digits).value_or(0);
+  for (const auto& [name, shift] :
+       {std::pair("gb", 30), std::pair("mb", 20), std::pair("kb", 10)}) {
+    if (bytes != 0 && bytes % (1ull << shift) == 0) return std::to_string(bytes >> shift) + name;
+  }
+  return std::string(digits);
+}
+
 std::string redis_conf_line(const Options& options, const Option& option) {
   const std::string name(option.name), text = option_file_text(options, option);
   if (option.is_limit()) {
@@ -216,11 +213,12 @@ std::string redis_conf_line(const Options& options, const Option& option) {
     const std::vector<std::string> words = split_words(text);
     for (size_t i = 0; i + 3 < words.size(); i += 4) {
       lines += (lines.empty() ? "" : "\n") + name + " " + words[i] + " " +
-               memory_text(words[i + 1]) + " " + memory_text(words[i + 2]) + " " + words[i + 3];
+               size_with_unit(words[i + 1]) + " " + size_with_unit(words[i + 2]) + " " +
+               words[i + 3];
     }
     return lines;
   }
-  if (option.unit == OptionUnit::kMemory) return name + " " + memory_text(text);
+  if (option.unit == OptionUnit::kMemory) return name + " " + size_with_unit(text);
   if (text.empty() && option.name == "replicaof") return name + " no one";  // as Redis reads it
   const bool is_text = std::holds_alternative<std::string Options::*>(option.field) ||
                        option.is_stored(StoredKind::kText);

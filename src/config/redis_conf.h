@@ -19,5 +19,7 @@ const Option* redis_conf_option(Bytes line);
 std::string redis_conf_line(const Options& options, const Option& option);
 // A word of such a line, in quotes only if it needs them.
 std::string conf_word(Bytes word);
+// "100mb" where that is exact, as Redis writes sizes. Any other text stays as it is.
+std::string size_with_unit(Bytes digits);
 
 }  // namespace cobnut

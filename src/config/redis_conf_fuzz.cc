@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "config/config_file.h"
 #include "config/option_table.h"
 #include "config/rewrite.h"

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <string>
 
+#include "base/text.h"
 #include "config/config_file.h"
 
 using namespace cobnut;
@@ -175,9 +176,9 @@ TEST_CASE("files as Windows and old Macs write them") {
   CHECK(read("\xef\xbb\xbfport 7000\r\n") == "port 7000");
   CHECK(read("\xef\xbb\xbf[network]\r\nport = 7000\r\n") == "port 7000");
   CHECK(read("port 7000\r\r\n") == "port 7000");
-  const std::string utf16 = "r.conf: is written in UTF-16: save it as UTF-8";
-  CHECK(read(Bytes("\xff\xfep\0o\0", 6)) == utf16);
-  CHECK(read(Bytes("\xfe\xff\0p\0o", 6)) == utf16);
+  CHECK(read(Bytes("\xff\xfep\0o\0r\0t\0 \0\x37\0", 14)) == "port 7");
+  CHECK(read(Bytes("\xfe\xff\0p\0o\0r\0t\0 \0\x37", 14)) == "port 7");
+  CHECK(read(Bytes("\xff\xfe#\0\x3c\xd8", 6)) == "r.conf: is written in UTF-16: save it as UTF-8");
   CHECK(read(Bytes("p\0o\0", 4)) ==
         "r.conf: holds zero bytes: if it is text in UTF-16, save it as UTF-8");
   CHECK(

@@ -80,13 +80,11 @@ struct RowExtras {
   Bytes alias;
   bool start_only = false, guarded = false, secret = false, hidden = false, is_multi_arg = false;
   std::string (*check)(std::string& text) = nullptr;
-  Bytes table = "redis";
 };
 
 constexpr Option row(StoredKind kind, Bytes name, Bytes initial, Bytes missing,
                      const RowExtras& more) {
-  return {.table = more.table,
-          .name = name,
+  return {.name = name,
           .field = StoredField{kind, initial},
           .runtime = more.start_only ? Runtime::kNo : Runtime::kLocal,
           .guarded = more.guarded,

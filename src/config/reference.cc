@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "config/flags.h"
 #include "config/map_fields.h"
 #include "config/option_table.h"
@@ -22,14 +23,13 @@ constexpr Bytes kCommon[] = {
 void wrap(std::string& out, Bytes prefix, Bytes text) {
   std::string line(prefix);
   while (!text.empty()) {
-    const Bytes word = text.substr(0, text.find(' '));
+    const Bytes word = take_until(text, ' ');
     if (line.size() + 1 + word.size() > kColumns) {
       out += line + "\n";
       line = prefix;
     }
     if (line.size() > prefix.size()) line += ' ';
     line += word;
-    text.remove_prefix(std::min(word.size() + 1, text.size()));
   }
   out += line + "\n";
 }

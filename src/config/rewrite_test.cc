@@ -181,14 +181,14 @@ TEST_CASE("a TOML file keeps its lines, comments and order") {
   CHECK(rewritten(odd, other, true) == "network.port = 2\n[\"log\"]\n\"logfile\" = \"y\"\n");
 }
 
-TEST_CASE("a TOML file keeps an option in the one of its two tables that it uses") {
+TEST_CASE("a TOML file keeps an option in [redis], and gets a new one in the table of its topic") {
   Options options;
   set(options, "repl-timeout", "5");
   set(options, "cluster-node-timeout", "6");
   CHECK(rewritten("", options, true) ==
         "[replication]\nrepl-timeout = 5\n\n[cluster]\ncluster-node-timeout = 6\n");
   CHECK(rewritten("[redis]\nrepl-timeout = 1\n", options, true) ==
-        "[redis]\nrepl-timeout = 5\ncluster-node-timeout = 6\n");
+        "[redis]\nrepl-timeout = 5\n\n[cluster]\ncluster-node-timeout = 6\n");
   CHECK(rewritten("[redis]\nrepl-timeout = 1\n[tls]\ntls-port = 0\n", options, true) ==
         "[redis]\nrepl-timeout = 5\n[tls]\ntls-port = 0\n\n[cluster]\ncluster-node-timeout = 6\n");
   CHECK(rewritten("replication = {}\ncluster = {}\n", options, true) ==
@@ -240,6 +240,8 @@ TEST_CASE("a TOML file is added to however it writes its tables") {
   check("\xef\xbb\xbf[log]\nloglevel = \"debug\"\n[rename-command]\nkeys = \"\"\n",
         "\xef\xbb\xbf[log]\nloglevel = \"debug\"\n[rename-command]\nkeys = \"\"\n\n[network]\n"
         "timeout = 5\nmaxclients = 6\n");
+  check(std::string("\xff\xfe[\0l\0o\0g\0]\0\n\0", 14),  // UTF-16 becomes UTF-8
+        "[log]\nloglevel = \"debug\"\n\n[network]\ntimeout = 5\nmaxclients = 6\n");
 }
 
 TEST_CASE("every option survives a rewrite in either syntax") {

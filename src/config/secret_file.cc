@@ -8,39 +8,25 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/descriptor.h"
+#include "base/format.h"
 #include "base/text.h"
+#include "base/text_file.h"
 #include "config/config_command.h"
-#include "config/config_file.h"
 
 namespace cobnut {
 namespace {
 
-// PowerShell writes UTF-16. A character outside of ASCII becomes a NUL, which the caller refuses.
-std::string without_byte_order_mark(Bytes text) {
-  if (text.starts_with(kByteOrderMark)) return std::string(text.substr(kByteOrderMark.size()));
-  const bool is_little_endian = text.starts_with("\xff\xfe");
-  if ((!is_little_endian && !text.starts_with("\xfe\xff")) || text.size() % 2 != 0)
-    return std::string(text);
-  std::string ascii;
-  for (size_t i = 2; i < text.size(); i += 2) {
-    const char low = text[is_little_endian ? i : i + 1], high = text[is_little_endian ? i + 1 : i];
-    ascii += high == 0 && static_cast<uint8_t>(low) < 0x80 ? low : '\0';
-  }
-  return ascii;
-}
-
 // O_NONBLOCK keeps a named pipe from holding up the caller.
 Result<std::string> text_of_secret_file(const std::string& path) {
-  const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (fd < 0) return Error{std::string("it cannot be opened: ") + strerror(errno)};
+  const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  if (!file.is_open()) return Error{std::string("it cannot be opened: ") + strerror(errno)};
   struct stat about {};
-  const bool is_regular = fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
+  if (fstat(file.get(), &about) != 0 || !S_ISREG(about.st_mode))
+    return Error{"it is not a regular file"};
   std::string text(kSecretFileBytesMax + 1, '\0');
-  const ssize_t bytes = is_regular ? read(fd, text.data(), text.size()) : 0;
-  const int error = errno;
-  close(fd);
-  if (!is_regular) return Error{"it is not a regular file"};
-  if (bytes < 0) return Error{std::string("it cannot be read: ") + strerror(error)};
+  const ssize_t bytes = read(file.get(), text.data(), text.size());
+  if (bytes < 0) return Error{std::string("it cannot be read: ") + strerror(errno)};
   text.resize(static_cast<size_t>(bytes));
   return text;
 }
@@ -50,21 +36,23 @@ Result<std::string> text_of_secret_file(const std::string& path) {
 Result<Secrets> parse_secrets(Bytes text) {
   constexpr Bytes kBlanks = " \t";
   if (text.size() > kSecretFileBytesMax)
-    return Error{"it has more than " + std::to_string(kSecretFileBytesMax) + " bytes"};
-  const std::string plain = without_byte_order_mark(text);
+    return Error{formatted("it has more than {} bytes", kSecretFileBytesMax)};
+  Result<std::string> plain = decode_text_file(text);
+  if (!plain) return Error{"it " + plain.error()};
+  // A line in UTF-8 that was appended to UTF-16 decodes to other characters than ASCII.
+  const uint8_t highest_byte = text.contains('\0') ? 0x7f : 0xff;
   Secrets secrets;
-  for (Bytes left = plain; !left.empty();) {
-    Bytes line = left.substr(0, left.find_first_of("\r\n"));
-    left.remove_prefix(std::min(left.size(), line.size() + 1));
+  for (Bytes left = *plain; !left.empty();) {
+    Bytes line = take_until(left, "\r\n");
     line.remove_prefix(std::min(line.size(), line.find_first_not_of(kBlanks)));
     line = line.substr(0, line.find_last_not_of(kBlanks) + 1);
     if (line.empty()) continue;
-    if (std::ranges::any_of(line, [](char c) { return static_cast<uint8_t>(c) < ' '; }))
-      return Error{"it is not plain text"};
+    if (std::ranges::any_of(line, [&](uint8_t c) { return c < ' ' || c > highest_byte; }))
+      return Error{"it is not plain text: if it is in UTF-16, save it as UTF-8"};
     // A comment would be a secret that anybody can guess.
     if (line.starts_with('#')) return Error{"a line begins with #, but it can have no comments"};
     if (line.size() < kSecretBytesMin)
-      return Error{"a secret has fewer than " + std::to_string(kSecretBytesMin) + " characters"};
+      return Error{formatted("a secret has fewer than {} characters", kSecretBytesMin)};
     secrets.emplace_back(line);
   }
   if (secrets.empty()) return Error{"it is empty"};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/option_checks.h"
@@ -45,12 +46,9 @@ Result<Seed> read_seed(Bytes word) {
 
 Result<std::vector<Seed>> read_seeds(Bytes text) {
   std::vector<Seed> seeds;
-  while (!text.empty()) {
-    const Bytes word = text.substr(0, text.find_first_of(" ,"));
-    text.remove_prefix(std::min(text.size(), word.size() + 1));
-    if (word.empty()) continue;
+  for (const Bytes word : split_words<Bytes>(text, " ,")) {
     if (seeds.size() == kSeedsMax)
-      return Error{"there may be at most " + std::to_string(kSeedsMax) + " seeds"};
+      return Error{formatted("there may be at most {} seeds", kSeedsMax)};
     Result<Seed> seed = read_seed(word);
     RETURN_IF_ERROR(seed);
     seeds.push_back(std::move(*seed));
@@ -74,7 +72,7 @@ std::string check_failover_peers(std::string& text) {
       return other.host == peer.host && other.port == peer.port;
     };
     if (std::ranges::count_if(*peers, is_same) > 1)
-      return peer.host + ":" + std::to_string(peer.port) + " is listed twice";
+      return formatted("{}:{} is listed twice", peer.host, peer.port);
   }
   return {};
 }

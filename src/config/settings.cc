@@ -13,12 +13,6 @@ namespace {
 
 constexpr Bytes kSettingKinds[] = {"option", "user", "map"};
 
-std::string value_of_map(const MapDefinition& map) {
-  std::vector<std::string> words = map_args(map);
-  for (std::string& word : words) word = conf_word(word);
-  return join(words, " ");
-}
-
 Result<MapDefinition> map_of_value(const std::string& name, Bytes value) {
   RETURN_IF_ERROR(check_map_name(name));
   const std::optional<std::vector<std::string>> words = split_quoted(value);
@@ -86,7 +80,7 @@ SettingValues values_of(const Options& options) {
   for (const Option& option : option_table())
     values[name_of(option)] = option_file_text(options, option);
   for (const MapDefinition& map : options.maps)
-    values[{SettingKind::kMap, map.name}] = value_of_map(map);
+    values[{SettingKind::kMap, map.name}] = join(map_args(map), " ", conf_word);
   return values;
 }
 

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "base/text.h"
 #include "config/redis_conf.h"
 
 namespace cobnut {

@@ -9,21 +9,18 @@ namespace {
 constexpr std::array<Bytes, 3> kTierDebugNames = {"no", "always", "in-place"};
 
 const Option kTierRows[] = {
-    {.table = "memory",
-     .name = "tier-dir",
+    {.name = "tier-dir",
      .field = &Options::tier_dir,
      .ours = true,
      .doc = "A directory on a local SSD, absolute or relative to dir. At a memory limit, maps with "
             "the field tier move cold values there. Empty: there is no tier."},
-    {.table = "memory",
-     .name = "tier-size",
+    {.name = "tier-size",
      .field = &Options::tier_size,
      .unit = OptionUnit::kMemory,
      .ours = true,
      .doc = "Size of the file in tier-dir, from 2gb to 16384gb. The server reserves it at the "
             "start, and a restart does not keep it."},
-    {.table = "memory",
-     .name = "tier-segment-size",
+    {.name = "tier-segment-size",
      .field = &Options::tier_segment_size,
      .unit = OptionUnit::kMemory,
      .min = 256 << 10,
@@ -33,8 +30,7 @@ const Option kTierRows[] = {
      .hidden = true,
      .doc = "For tests: the size of the tier's segments. Values above a quarter of it stay in "
             "memory."},
-    {.table = "memory",
-     .name = "tier-debug",
+    {.name = "tier-debug",
      .field = &Options::tier_debug,
      .names = kTierDebugNames,
      .ours = true,

@@ -7,7 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/numbers.h"
+#include "base/quoting.h"
 #include "base/text.h"
 #include "config/lookalikes.h"
 #include "config/map_fields.h"
@@ -50,11 +52,8 @@ std::string shown(const toml::node& node) {
   if (const auto* number = node.as_integer()) return std::to_string(number->get());
   if (const auto* yes = node.as_boolean()) return yes->get() ? "true" : "false";
   if (const auto* real = node.as_floating_point()) return format_double(real->get());
-  if (const auto* array = node.as_array()) {
-    std::string items;
-    for (const toml::node& item : *array) (items += items.empty() ? "" : ", ") += shown(item);
-    return "[" + items + "]";
-  }
+  if (const auto* array = node.as_array())
+    return "[" + join(*array, ", ", [](const toml::node& item) { return shown(item); }) + "]";
   return toml_type_name(node);
 }
 
@@ -145,7 +144,7 @@ struct Reader {
   std::vector<std::pair<uint32_t, std::string>> no_toml;  // line, problem
   std::map<const Option*, TomlEntry> entries_read = {};
 
-  std::string place(uint32_t line) const { return path + ":" + std::to_string(line); }
+  std::string place(uint32_t line) const { return formatted("{}:{}", path, line); }
   void add(uint32_t line, const std::string& text) const {
     loader.problems.push_back(place(line) + ": " + text);
   }
@@ -169,10 +168,10 @@ struct Reader {
       if (entry.table == first->second.table)
         return add(entry.at.line,
                    entry.key + " is the same as " + first->second.key + ": keep one");
-      return add(entry.at.line, entry.key + " stands in [" + entry.table + "], and in [" +
-                                    first->second.table + "] in line " +
-                                    std::to_string(first->second.at.line) + ": keep the one in [" +
-                                    std::string(option->table) + "]");
+      return add(
+          entry.at.line,
+          formatted("{} stands in [{}], and in [{}] in line {}: keep the one in [{}]", entry.key,
+                    entry.table, first->second.table, first->second.at.line, option->table));
     }
     const toml::node& node = *entry.node;
     const std::optional<std::string> text = redis_text(*option, node);
@@ -201,7 +200,7 @@ struct Reader {
     const Setting written{Setting::Syntax::kToml, place(entry.at.line),
                           entry.table + "." + entry.key};
     if (const auto* rules = entry.node->as_string())
-      loader.users.push_back({entry.key, split_rules(rules->get()), written});
+      loader.users.push_back({entry.key, split_words(rules->get(), kSpaceCharacters), written});
     else
       loader.problems.push_back(
           written.message("must be a string with the rules; a name with a dot in it needs quotes"));

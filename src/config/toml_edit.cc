@@ -8,8 +8,11 @@
 
 #include "base/assert.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "config/map_lines.h"
+#include "config/option_checks.h"
 #include "config/option_table.h"
+#include "config/redis_conf.h"
 #include "config/toml.h"
 #include "config/toml_lines.h"
 #include "config/toml_parser.h"
@@ -18,26 +21,8 @@
 namespace cobnut {
 namespace {
 
-// "512mb" where that is exact.
-std::string size_text(uint64_t bytes) {
-  struct Unit {
-    Bytes name;
-    uint64_t bytes;
-  };
-  constexpr Unit kUnits[] = {{"gb", 1 << 30}, {"mb", 1 << 20}, {"kb", 1 << 10}};
-  for (const Unit& unit : kUnits) {
-    if (bytes != 0 && bytes % unit.bytes == 0)
-      return std::to_string(bytes / unit.bytes) + std::string(unit.name);
-  }
-  return std::to_string(bytes);
-}
-
 std::string toml_key(const std::string& name) {
-  const bool is_bare = std::ranges::all_of(name, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_';
-  });
-  return is_bare ? name : toml_string(name);
+  return is_alphanumeric_with("-_", name) ? name : toml_string(name);
 }
 
 // What stands in the text from `begin` to `end` becomes `text`.
@@ -164,18 +149,6 @@ const toml::node* node_in(const toml::table& root, Bytes table, const Option& op
   return value != nullptr || option.alias.empty() ? value : root[table][option.alias].node();
 }
 
-// Whether the file has the options that may stand in two tables only in the second one. Such a file
-// gets more of them there, so that earlier releases can still read it.
-bool uses_second_tables(const toml::table& root) {
-  bool uses = false;
-  for (const Option& option : option_table()) {
-    if (option.second_table.empty()) continue;
-    if (node_in(root, option.table, option) != nullptr) return false;
-    uses = uses || node_in(root, option.second_table, option) != nullptr;
-  }
-  return uses;
-}
-
 std::string map_field_line(const MapDefinition& map, const MapField& field) {
   return std::string(field.name) + " = " + toml_value(map, field);
 }
@@ -189,11 +162,10 @@ std::vector<std::string> map_field_lines(const MapDefinition& map) {
 }
 
 std::string maps_inline(const Options& options) {
-  std::vector<std::string> maps;
-  maps.reserve(options.maps.size());
-  for (const MapDefinition& map : options.maps)
-    maps.push_back(toml_key(map.name) + " = {" + join(map_field_lines(map), ", ") + "}");
-  return "{" + join(maps, ", ") + "}";
+  const auto inline_table = [](const MapDefinition& map) {
+    return toml_key(map.name) + " = {" + join(map_field_lines(map), ", ") + "}";
+  };
+  return "{" + join(options.maps, ", ", inline_table) + "}";
 }
 
 // The field may stand there under its alias. nullptr: the table does not have it.
@@ -234,8 +206,7 @@ std::string toml_value(const Options& options, const Option& option) {
   const std::string text = option_file_text(options, option);
   if (option.is_bool()) return text == "yes" ? "true" : "false";
   if (option.is_list()) return toml_list(text);
-  const bool is_size = option.unit == OptionUnit::kMemory && !text.ends_with('%');
-  const std::string shown = is_size ? size_text(parse_uint(text).value_or(0)) : text;
+  const std::string shown = option.unit == OptionUnit::kMemory ? size_with_unit(text) : text;
   const bool bare = option.is_real() ||
                     (option.is_number() && shown.find_first_not_of("0123456789-") == Bytes::npos);
   return bare ? shown : toml_string(shown);
@@ -248,7 +219,6 @@ std::string rewritten_toml(Bytes text, const Options& options) {
   const toml::parse_result parsed = toml::parse(text);
   ASSERT(loader.problems.empty() && parsed);
   Editor editor(text, parsed.table());
-  const bool adds_to_second = uses_second_tables(parsed.table());
   for (const Option& option : option_table()) {
     if (option_file_text(loader.options, option) == option_file_text(options, option)) continue;
     const toml::node* value = node_in(parsed.table(), option.table, option);
@@ -256,9 +226,7 @@ std::string rewritten_toml(Bytes text, const Options& options) {
     if (value != nullptr) {
       editor.replace(*value, toml_value(options, option));
     } else {
-      const bool in_second = adds_to_second && !option.second_table.empty();
-      editor.add(in_second ? option.second_table : option.table,
-                 std::string(option.name) + " = " + toml_value(options, option));
+      editor.add(option.table, std::string(option.name) + " = " + toml_value(options, option));
     }
   }
   return editor.result();

@@ -1,8 +1,8 @@
 #include "config/toml_lines.h"
 
 #include <algorithm>
-#include <cstdio>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
@@ -89,11 +89,7 @@ std::optional<TomlAdvice> advice_for_toml_line(Bytes line, bool twice) {
   const bool assigned = rest.starts_with('=');
   if (assigned || rest.starts_with(':')) rest = trimmed(rest.substr(1));
   const Option* option = find_option(Bytes(name).substr(name.rfind('.') + 1));
-  const bool is_key = std::ranges::all_of(name, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           Bytes("_-.\"'").find(c) != Bytes::npos;
-  });
-  if (name.empty() || !is_key) return std::nullopt;
+  if (name.empty() || !is_alphanumeric_with("_-.\"'", name)) return std::nullopt;
   if (twice) return TomlAdvice{name + " stands there twice: keep one of the lines", ""};
   const bool has_quotes = !rest.empty() && Bytes("\"'[{").find(rest[0]) != Bytes::npos;
   if ((assigned && has_quotes) || (!assigned && option == nullptr)) return std::nullopt;
@@ -130,9 +126,7 @@ size_t foreign_letter(Bytes text) {
 }
 
 std::string toml_list(Bytes words) {
-  std::vector<std::string> items = split_words(words);
-  for (std::string& item : items) item = toml_string(item);
-  return "[" + join(items, ", ") + "]";
+  return "[" + join(split_words(words), ", ", toml_string) + "]";
 }
 
 std::string toml_string(Bytes text) {
@@ -141,9 +135,7 @@ std::string toml_string(Bytes text) {
     if (c == '"' || c == '\\') {
       (out += '\\') += c;
     } else if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) {
-      char code[8];
-      snprintf(code, sizeof code, "\\u%04x", static_cast<unsigned>(c));
-      out += code;
+      out += formatted("\\u{:04x}", static_cast<unsigned>(c));
     } else {
       out += c;
     }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/machine_memory.h"
+#include "base/text.h"
 #include "config/option_table.h"
 #include "config/reference.h"
 

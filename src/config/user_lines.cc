@@ -1,6 +1,5 @@
 #include "config/user_lines.h"
 
-#include <algorithm>
 #include <set>
 
 #include "base/quoting.h"
@@ -8,11 +7,6 @@
 #include "config/redis_conf.h"
 
 namespace cobnut {
-
-std::vector<std::string> split_rules(std::string text) {
-  std::ranges::replace_if(text, is_space, ' ');
-  return split_words(text);
-}
 
 std::optional<Bytes> new_rules(const WantedUsers& wanted, Bytes name,
                                const std::vector<std::string>& rules) {

@@ -14,9 +14,6 @@ namespace cobnut {
 
 constexpr Bytes kUserDirective = "user";  // in TOML a table: alice = "on >password ~* +@all"
 
-// The words of a TOML string of rules, which may have several lines.
-std::vector<std::string> split_rules(std::string text);
-
 // The rules that a user's line has to get. Empty: the line has to go. Nothing: it is true.
 std::optional<Bytes> new_rules(const WantedUsers& wanted, Bytes name,
                                const std::vector<std::string>& rules);

@@ -310,7 +310,7 @@ Outcome Call::serve(const KeyTaker& taker, size_t key) {
     refuse(CallSite::kServe, error);
   } else {
     OwnWrites own_writes(server_, keys);
-    if (server_.stores.follow_some()) own_writes.begin_command(request_);
+    if (server_.maps.any_followed()) own_writes.begin_command(request_);
     perform_recorded([&](Context& cx) { taker.take(cx, request_.args, key); });
     own_writes.end_command(request_, false);
   }

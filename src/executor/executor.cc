@@ -19,6 +19,7 @@
 #include "executor/waits/key_waits.h"
 #include "executor/waits/pause_reason.h"
 #include "executor/waits/reply_gate.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 
@@ -103,9 +104,9 @@ void Executor::end_of_turn() {
     if (unread > input_limit(session)) {
       home_.counters.query_buffer_limit_disconnections.add();
       log::warning("net",
-                   "client %s sent more than client-query-buffer-limit (%zu bytes) that could not "
+                   "client {} sent more than client-query-buffer-limit ({} bytes) that could not "
                    "be run: closed",
-                   session.info().address.c_str(), unread);
+                   session.info().address, unread);
       flusher_.close(session);
     }
   }

@@ -142,8 +142,8 @@ const Request& request_before(const Request& request) { return *(&request - 1); 
 void refuse_web_request(Session& session) {
   log::warning("net",
                "client sent an HTTP request; its connection is closed and its commands are not run "
-               "address=%s",
-               session.info().address.c_str());
+               "address={}",
+               session.info().address);
   session.close_after_reply();
 }
 
@@ -486,6 +486,9 @@ bool Executor::join_batch(const Request& exec) {
   if (keys > 1 && !request.shares) batch_keys_ += (kWrittenKeyWeight - 1) * keys;
   if (batch_size_ == 0)
     return take_if_free(session, request, true, lock_known_keys(request) && has_targets(request));
+  // lock_until() passes over a request without keys, such as one whose numkeys is wrong.
+  if (keys == 0 && pause_reason(DispatchStage::kBatch, request, server_, active_ms_))
+    return Gathered::kBusy;
   take(session, request);
   const size_t ahead = keys > 1 ? 0 : kAhead;
   if (batch_size_ <= ahead || lock_until(batch_size_ - ahead)) return Gathered::kTaken;
@@ -534,8 +537,7 @@ bool Executor::lock_until(size_t end) {
     Reply(session.output, session.client.resp).error(text);
     close_output();
   }
-  log::verbose("net", "protocol error from client %s: %s", session.info().address.c_str(),
-               text.c_str());
+  log::verbose("net", "protocol error from client {}: {}", session.info().address, text);
   home_.counters.errors.add();
   home_.counters.count_error(ErrorKind::kClient);
   server_.stats[home_.index].errors.add("ERR");  // "ERR Protocol error: ..."

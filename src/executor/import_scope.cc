@@ -3,6 +3,7 @@
 #include "command_api/changes/effects.h"
 #include "command_api/key_access.h"
 #include "server_state/server.h"
+#include "server_state/store.h"
 
 namespace cobnut {
 namespace {
@@ -18,7 +19,7 @@ bool names_stored_key(const Server& server, const Request& request, int db) {
   if (!server.write_guards.has(WriteGuard::kStores)) return false;
   bool names = false;
   for_each_access(*request.spec, request.args, db, [&](const KeyAccess& access) {
-    names |= server.stores.of_key(access.db, access.name()) != nullptr;
+    names |= server.maps.store_of_key(access.db, access.name()) != nullptr;
   });
   return names;
 }

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "base/errors.h"
 #include "command_api/changes/effects.h"
+#include "executor/admission/transaction_memory.h"
 #include "executor/call.h"
 #include "executor/eviction/map_limits.h"
 #include "executor/eviction/script_growth.h"
@@ -175,7 +176,10 @@ void run_admitted(Context& cx, Transaction& transaction, TransactionAdmission& a
   session.client.over_limit = true;  // no key is evicted between two commands
   session.client.never_waits = true;
   transaction.admission = &admission;
-  if (effects != nullptr) effects->begin_transaction();
+  if (effects != nullptr) {
+    effects->begin_transaction();
+    if (const size_t bytes = expected_record_bytes(transaction)) effects->expect_records(bytes);
+  }
   HomeLoop* const home = session.info().home;
   // With replies off, EXEC has no timer of its own, and run_quick_ones() would restart the loop's.
   if (home != nullptr && transaction.joins_batch() &&

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/random.h"
@@ -18,7 +19,6 @@
 #include "keyspace/cold/cold_values.h"
 #include "keyspace/scopes.h"
 #include "rdb/codec.h"
-#include "server_state/feature_table.h"
 
 namespace cobnut {
 namespace {
@@ -89,9 +89,9 @@ class LaterMessage final : public Message {
 
 Status check_database(int64_t db, int databases) {
   if (db < databases) return Ok{};
-  return Error{"it uses database " + std::to_string(db) + ", but there are only " +
-               std::to_string(databases) + ": set `databases` to " +
-               std::to_string(static_cast<uint64_t>(db) + 1) + " or more"};
+  return Error{
+      formatted("it uses database {}, but there are only {}: set `databases` to {} or more", db,
+                databases, static_cast<uint64_t>(db) + 1)};
 }
 
 // In short steps, since CONFIG SET may end it. A negative delay is left to chance, as on Redis.
@@ -177,7 +177,7 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   const uint8_t type = in.byte();
   if (in.failed() || !rdb::load(in, type, server_.options.current(), loaded))
     return Error{"the value of " + log::user_data(key.bytes, kNameShown) + " is malformed"};
-  server_.features.note(features_of(loaded));
+  if (loaded.is_extended_stream) server_.replication.note_extended_stream();
   if (keyspace.put(record.db, key, keyspace.peek(record.db, key), loaded.value, record.expiry_ms,
                    Event::kNone) != WriteResult::kOk)
     return Error{"no memory for the value of " + log::user_data(key.bytes, kNameShown)};

@@ -11,6 +11,7 @@
 #include "http/sampler.h"
 #include "metrics/map_metrics.h"
 #include "metrics/metric_table.h"
+#include "server_state/memory_curves.h"
 
 namespace cobnut::http {
 namespace {

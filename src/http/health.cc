@@ -34,33 +34,11 @@ Readiness readiness_in_cluster(NodeReadiness readiness) {
 }
 
 const char* status_of(Readiness readiness) {
-  switch (readiness) {
-    case Readiness::kLoading:
-      return "loading";
-    case Readiness::kSyncing:
-      return "syncing";
-    case Readiness::kJoining:
-      return "joining";
-    case Readiness::kStranded:
-      return "stranded";
-    case Readiness::kLeft:
-      return "left";
-    case Readiness::kStopping:
-      return "stopping";
-    case Readiness::kIndexing:
-      return "indexing";
-    case Readiness::kNoMajority:
-      return "no-majority";
-    case Readiness::kBlockedPort:
-      return "blocked-port";
-    case Readiness::kUnapplied:
-      return "unapplied-settings";
-    case Readiness::kVoteOnly:
-      return "vote-only";
-    case Readiness::kReady:
-      break;
-  }
-  return "ready";
+  constexpr const char* kNames[] = {
+      "ready",    "loading",  "syncing",     "joining",      "stranded",           "left",
+      "stopping", "indexing", "no-majority", "blocked-port", "unapplied-settings", "vote-only"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Readiness::kVoteOnly) + 1);
+  return kNames[static_cast<size_t>(readiness)];
 }
 
 uint64_t percent_loaded(const SaveState& saving) {

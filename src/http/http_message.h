@@ -21,6 +21,12 @@ struct HttpRequest {
   std::string host;                                       // the header; empty: there is none
   std::optional<Credentials> credentials;
   bool is_local = false;  // it comes from this machine
+
+  // Returns `fallback` if the query lacks the parameter, or if its value is empty.
+  Bytes parameter(Bytes name, Bytes fallback = "") const {
+    const auto found = query.find(name);
+    return found == query.end() || found->second.empty() ? fallback : Bytes(found->second);
+  }
 };
 
 enum class HttpStatus : unsigned {

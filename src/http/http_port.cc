@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/descriptor.h"
 #include "base/log.h"
 #include "http/router.h"
 #include "io/descriptor_budget.h"
@@ -95,7 +96,7 @@ class HttpPort::Daemon {
 
   Status open(const Options& options);
   void run();
-  void ask_to_stop() const { eventfd_write(stop_, 1); }  // any thread
+  void ask_to_stop() const { eventfd_write(stop_.get(), 1); }  // any thread
 
  private:
   struct Open {
@@ -116,27 +117,25 @@ class HttpPort::Daemon {
 
   HttpRouter router_;
   MHD_Daemon* daemon_ = nullptr;
-  std::vector<int> listeners_;
-  int stop_ = -1;  // an eventfd
+  std::vector<Descriptor> listeners_;
+  Descriptor stop_;  // an eventfd
   int64_t accepts_from_ms_ = 0;
   std::vector<Open> open_;  // the one that has waited longest first; since_ms has ties
 };
 
 HttpPort::Daemon::~Daemon() {
   if (daemon_ != nullptr) MHD_stop_daemon(daemon_);
-  for (const int listener : listeners_) close(listener);
-  if (stop_ >= 0) close(stop_);
 }
 
 Status HttpPort::Daemon::open(const Options& options) {
   for (const std::string& address : options.http_bind) {
     Result<std::optional<int>> listener = listen_tcp(address, options.http_port, kBacklog);
     RETURN_IF_ERROR(listener);
-    if (listener->has_value()) listeners_.push_back(**listener);
+    if (listener->has_value()) listeners_.emplace_back(**listener);
   }
   if (listeners_.empty()) return Error{"http-bind names no address of this machine"};
-  stop_ = eventfd(0, EFD_CLOEXEC);
-  if (stop_ < 0) return Error{std::string("cannot make an eventfd: ") + strerror(errno)};
+  stop_.reset(eventfd(0, EFD_CLOEXEC));
+  if (!stop_.is_open()) return Error{std::string("cannot make an eventfd: ") + strerror(errno)};
   // The library's limit is higher than ours, since it counts connections that are being closed.
   daemon_ = MHD_start_daemon(
       MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET, 0, nullptr, nullptr, &on_request, this,
@@ -161,13 +160,14 @@ bool HttpPort::Daemon::wait(int64_t until_ms) {
   if (MHD_UNSIGNED_LONG_LONG due_ms = 0; MHD_get_timeout(daemon_, &due_ms) == MHD_YES)
     most_ms = std::min(most_ms, static_cast<int64_t>(due_ms));
   std::vector<pollfd> sockets = {
-      {.fd = stop_, .events = POLLIN},
+      {.fd = stop_.get(), .events = POLLIN},
       {.fd = MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, .events = POLLIN}};
   const size_t first_listener = sockets.size();
   if (now_ms < accepts_from_ms_) {
     most_ms = std::min(most_ms, kAcceptRestMs);
   } else {
-    for (const int listener : listeners_) sockets.push_back({.fd = listener, .events = POLLIN});
+    for (const Descriptor& each : listeners_)
+      sockets.push_back({.fd = each.get(), .events = POLLIN});
   }
   poll(sockets.data(), sockets.size(), static_cast<int>(most_ms));
   for (size_t i = first_listener; i < sockets.size(); i++) {
@@ -239,12 +239,11 @@ void HttpPort::start(const Options& options) {
   if (options.http_port == 0) return;
   if (const Status opened = open(options); !opened.ok()) {
     daemon_.reset();
-    log::warning("http", "%s. The server goes on without /metrics, /health and the console",
-                 opened.error().c_str());
+    log::warning("http", "{}. The server goes on without /metrics, /health and the console",
+                 opened.error());
     return;
   }
-  log::info("http", "/metrics, /health and the console are on port %lld",
-            static_cast<long long>(options.http_port));
+  log::info("http", "/metrics, /health and the console are on port {}", options.http_port);
 }
 
 Status HttpPort::open(const Options& options) {

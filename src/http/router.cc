@@ -12,6 +12,7 @@
 #include "http/details.h"
 #include "http/permission.h"
 #include "metrics/prometheus.h"
+#include "server_state/memory_curves.h"
 
 namespace cobnut::http {
 namespace {
@@ -88,7 +89,7 @@ int64_t HttpRouter::work() {
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms >= sample_due_ms_) {
     watch_.look(server_.counters, server_.lifecycle, now_ms);
-    clients_.look(server_, now_ms);
+    clients_.look(server_.counters, now_ms);
     sampler_.sample(now_ms, clients_.latest());
     short_clients_.add(server_.clients.take_short_connections(), now_ms);
     server_.hot_keys.set_reading(HotKeyState::kSamples,
@@ -124,24 +125,20 @@ HttpResponse HttpRouter::answer(const HttpRequest& request) {
 HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::UserPointer& user) {
   if (request.path == "/") return answer_file("index.html");
   const Bytes name = Bytes(request.path).substr(kConsoleDirectory.size());
-  const auto parameter = [&](Bytes key) {
-    const auto found = request.query.find(key);
-    return found == request.query.end() ? Bytes("") : Bytes(found->second);
-  };
   if (name == "now.json") {
     const Diagnosis diagnosis =
         diagnose_server(server_, sampler_.stats(), history_, watch_, clients_,
                         survey_.find_difference(sampler_.stats(), monotonic_clock_ms()));
     const Json now = now_json(server_, sampler_.stats(), history_, diagnosis, client_loads_,
-                              short_clients_, parameter("view"));
+                              short_clients_, request.parameter("view"));
     return {.body = now.text(), .type = kJson};
   }
   if (name == "cluster.json")
     return {.body = cluster_view_json(server_, sampler_.stats(), survey_).text(), .type = kJson};
   if (name == "seconds.json" || name == "minutes.json") {
-    const uint64_t serial = parse_uint(parameter("after")).value_or(0);
+    const uint64_t serial = parse_uint(request.parameter("after")).value_or(0);
     const auto& samples = name == "seconds.json" ? history_.seconds() : history_.minutes();
-    const Bytes map = parameter("map");
+    const Bytes map = request.parameter("map");
     const Json json = map.empty() ? samples_json(samples, serial)
                                   : map_samples_json(samples, serial, parse_uint(map).value_or(0));
     return {.body = json.text(), .type = kJson};
@@ -150,7 +147,8 @@ HttpResponse HttpRouter::answer_console(const HttpRequest& request, const acl::U
   if (name == "archive.json") return {.body = archive_json(server_, *user).text(), .type = kJson};
   if (name == "map.json" || name == "index.json") {
     const auto details = name == "map.json" ? map_details_json : index_details_json;
-    return {.body = details(server_, sampler_, *user, parameter("name")).text(), .type = kJson};
+    return {.body = details(server_, sampler_, *user, request.parameter("name")).text(),
+            .type = kJson};
   }
   if (std::optional<HttpResponse> found = keys_.answer(name, request, user))
     return std::move(*found);

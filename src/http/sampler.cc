@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "base/text.h"
 #include "commands/server/server_stats.h"
 #include "config/option_table.h"
 #include "server_state/flush_log.h"

@@ -19,8 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ASSERT(!refusal || refusal->status == http::HttpStatus::kForbidden);
 
   const std::string link = http::link_of_key(bytes);
-  ASSERT(printable(link) == link && http::key_of_link(link) == bytes);
-  ASSERT(http::key_of_link(bytes).size() <= size);
+  ASSERT(printable(link) == link && percent_decoded(link) == bytes);
+  ASSERT(percent_decoded(bytes).size() <= size);
 
   http::KeySizes sizes;
   sizes.add(bytes, 0, "string", 1);

@@ -51,8 +51,8 @@ Status ListenerSet::listen(const std::vector<std::string>& bind, const std::vect
   }
   for (auto& socket : unwanted) {
     if (::listen(socket->listener.fd(), static_cast<int>(backlog)) != 0) {
-      log::warning("net", "cannot listen on %s port %lld again: %s", socket->host.c_str(),
-                   static_cast<long long>(socket->port.number), strerror(errno));
+      log::warning("net", "cannot listen on {} port {} again: {}", socket->host,
+                   socket->port.number, strerror(errno));
     }
     sockets_.push_back(std::move(socket));
   }

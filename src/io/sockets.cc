@@ -14,6 +14,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/format.h"
 #include "base/log.h"
 #include "io/stream.h"
 
@@ -43,11 +44,11 @@ std::string socket_address_text(const sockaddr_storage& address) {
   if (address.ss_family == AF_INET) {
     const auto& in = reinterpret_cast<const sockaddr_in&>(address);
     inet_ntop(AF_INET, &in.sin_addr, host, sizeof host);
-    return std::string(host) + ":" + std::to_string(ntohs(in.sin_port));
+    return formatted("{}:{}", host, ntohs(in.sin_port));
   }
   const auto& in6 = reinterpret_cast<const sockaddr_in6&>(address);
   inet_ntop(AF_INET6, &in6.sin6_addr, host, sizeof host);
-  return "[" + std::string(host) + "]:" + std::to_string(ntohs(in6.sin6_port));
+  return formatted("[{}]:{}", host, ntohs(in6.sin6_port));
 }
 
 // Returns the size of the address; 0: the text is none.
@@ -114,14 +115,14 @@ bool is_loopback(const sockaddr_storage& address) {
 Result<std::optional<int>> listen_tcp(const std::string& address, int64_t port, int64_t backlog) {
   const bool may_be_missing = address.starts_with('-');
   const std::string host = may_be_missing ? address.substr(1) : address;
-  const std::string what = "cannot listen on " + host + " port " + std::to_string(port);
+  const std::string what = formatted("cannot listen on {} port {}", host, port);
   sockaddr_storage storage{};
   const socklen_t size = read_address(host, port, storage);
   if (size == 0) return Error{what + ": not an IPv4 or IPv6 address"};
   const int fd = socket(storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0 && lacks_protocol(errno)) {
     if (!may_be_missing)
-      log::warning("net", "%s: %s; this address is skipped", what.c_str(), strerror(errno));
+      log::warning("net", "{}: {}; this address is skipped", what, strerror(errno));
     return std::optional<int>();
   }
   if (fd < 0) return socket_error(what, fd, errno);

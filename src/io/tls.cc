@@ -15,6 +15,7 @@
 #include <ctime>
 #include <utility>
 
+#include "base/calendar.h"
 #include "base/clock.h"
 #include "io/connect.h"
 
@@ -306,11 +307,10 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& se
 
 std::string TlsContext::expiry() const {
   tm when{};
-  char text[32] = "an unknown date";
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(server_.get())), &when) == 1)
-    strftime(text, sizeof text, "%F %T UTC", &when);
+  const bool is_known =
+      ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(server_.get())), &when) == 1;
   ERR_clear_error();
-  return text;
+  return is_known ? format_utc(timegm(&when), "%F %T UTC") : "an unknown date";
 }
 
 bool TlsContext::has_expired() const {

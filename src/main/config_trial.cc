@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "base/descriptor.h"
-#include "base/numbers.h"
+#include "base/format.h"
 #include "base/text.h"
-#include "main/trial.h"
+#include "cli/trial/trial.h"
 
 namespace cobnut {
 namespace {
@@ -101,7 +101,7 @@ bool is_listened_on(int64_t port) {
 }  // namespace
 
 int try_config(const CommandLine& line, const std::function<int(const CommandLine&)>& run) {
-  Result<fs::path> dir = make_trial_directory();
+  Result<fs::path> dir = cli::make_trial_directory();
   if (!dir.ok()) return refuse(dir.error());
   Result<CommandLine> trial = trial_of(line, *dir);
   const int status = trial.ok() ? run(*trial) : refuse(trial.error());
@@ -116,10 +116,10 @@ void disown_file_of_other_server(CommandLine& line) {
   const bool has_other_port = port != line.options.port && port != line.options.tls_port;
   if (file.dir.empty() || uses_dir_of_file(line) || !has_other_port || !is_listened_on(port))
     return;
-  line.notes.push_back(printable(line.source.path) + " describes the server that runs on port " +
-                       to_text(port) +
-                       ", so this one will neither rewrite nor reload it. For a trial, use "
-                       "--try-config");
+  line.notes.push_back(
+      formatted("{} describes the server that runs on port {}, so this one will neither rewrite "
+                "nor reload it. For a trial, use --try-config",
+                printable(line.source.path), port));
   line.source.path.clear();
 }
 

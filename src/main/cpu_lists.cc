@@ -8,7 +8,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "base/thread.h"
-#include "main/loop_count.h"
+#include "config/loop_count.h"
 
 namespace cobnut {
 namespace {

@@ -14,6 +14,7 @@
 #include <cstring>
 
 #include "base/files.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 
@@ -45,10 +46,10 @@ Status check_pidfile_is_free(const std::string& pidfile) {
   // In a container each start has the same pid, and this program may be installed under that name.
   if (pid == getpid() || !is_alive || (name != "redis-server" && name != "valkey-server"))
     return Ok{};
-  return Error{"pidfile " + pidfile + " belongs to a running " + name + " (process " +
-               std::to_string(pid) +
-               "), whose files this server would overwrite. Stop it, or give "
-               "this server its own dir, pidfile and logfile"};
+  return Error{
+      formatted("pidfile {} belongs to a running {} (process {}), whose files this server would "
+                "overwrite. Stop it, or give this server its own dir, pidfile and logfile",
+                pidfile, name, pid)};
 }
 
 std::string notify_path(const Options& options) {
@@ -67,7 +68,7 @@ void notify(const std::string& path, Bytes state) {
   const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
   if (fd < 0 || sendto(fd, state.data(), state.size(), MSG_NOSIGNAL,
                        reinterpret_cast<sockaddr*>(&address), size) < 0) {
-    log::warning("server", "cannot notify systemd at %s: %s", path.c_str(), strerror(errno));
+    log::warning("server", "cannot notify systemd at {}: {}", path, strerror(errno));
   }
   if (fd >= 0) close(fd);
 }
@@ -117,7 +118,7 @@ void Daemon::write_pidfile() {
   if (pidfile_.empty()) return;
   FILE* file = fopen(pidfile_.c_str(), "we");
   if (file == nullptr) {
-    log::warning("server", "cannot write the pid file %s: %s", pidfile_.c_str(), strerror(errno));
+    log::warning("server", "cannot write the pid file {}: {}", pidfile_, strerror(errno));
     return;
   }
   fprintf(file, "%d\n", static_cast<int>(getpid()));

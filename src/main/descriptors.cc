@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "cluster/runtime/bus_sockets.h"
 #include "http/http_port.h"
 #include "io/descriptor_budget.h"
@@ -49,8 +50,10 @@ int64_t room_for_clients(const Options& options, size_t threads) {
 }
 
 Error too_few_descriptors(size_t threads) {
-  return Error{"the limit of open files is too low for " + std::to_string(threads) +
-               " threads: raise it with ulimit -n, or set fewer threads"};
+  return Error{
+      formatted("the limit of open files is too low for {} threads: raise it with ulimit -n, or "
+                "set fewer threads",
+                threads)};
 }
 
 }  // namespace cobnut

@@ -1,16 +1,15 @@
 #include "main/login_warnings.h"
 
-#include "config/failover_options.h"
+#include "peer/login.h"
 
 namespace cobnut {
 namespace {
 
 // Members should have the same users, so the others would answer as this one does.
 bool accepts_own_login(const Options& options, const acl::UserList& users) {
-  const Bytes password = master_password(options);
-  const bool is_default = password.empty() || options.masteruser.empty();
-  const auto user = users.find(is_default ? acl::kDefaultUser : Bytes(options.masteruser));
-  return user != users.end() && user->second->accepts(acl::password_hash(password));
+  const Login login = login_at_master(options);
+  const auto user = users.find(login.user());
+  return user != users.end() && user->second->accepts(acl::password_hash(login.password()));
 }
 
 }  // namespace

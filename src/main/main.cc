@@ -5,6 +5,11 @@
 #include "base/text.h"
 #include "base/thread.h"
 #include "base/version.h"
+#include "cli/archive_commands.h"
+#include "cli/check/check_redis.h"
+#include "cli/into/restore_into.h"
+#include "cli/trial/try_cluster.h"
+#include "cli/trial/try_failover.h"
 #include "command_api/table.h"
 #include "commands/families.h"
 #include "commands/server/command_docs.h"
@@ -12,16 +17,11 @@
 #include "config/manual.h"
 #include "config/option_table.h"
 #include "config/reference.h"
-#include "main/archive_commands.h"
-#include "main/check/check_redis.h"
 #include "main/config_trial.h"
 #include "main/cpu_lists.h"
-#include "main/into/restore_into.h"
 #include "main/login_warnings.h"
 #include "main/preflight.h"
 #include "main/run_server.h"
-#include "main/try_cluster.h"
-#include "main/try_failover.h"
 #include "memory/memory_limit.h"
 #include "metrics/metric_reference.h"
 #include "persist/aof/reader/log_report.h"
@@ -91,7 +91,8 @@ int print_sql(const CommandLine& line) {
 
 int run(std::span<const char* const> arguments) {
   Result<CommandLine> line = parse_command_line(arguments, rename_command);
-  if (!line.ok() && check::is_asked_for(arguments)) return check::report_failure(line.error());
+  if (!line.ok() && cli::check::is_asked_for(arguments))
+    return cli::check::report_failure(line.error());
   if (!line.ok()) return refuse_configuration(line.error());
   Result<acl::UserList> users = configured_users(commands(), line->options, line->users);
   if (!users.ok()) return refuse_configuration(users.error());
@@ -116,9 +117,10 @@ int run(std::span<const char* const> arguments) {
         return run_server(trial, commands(), std::move(*users));
       });
     case CommandLine::Action::kTryCluster:
-      return line->trial.is_group() ? try_failover(line->trial) : try_cluster(line->trial);
+      return line->trial.is_group() ? cli::try_failover(line->trial)
+                                    : cli::try_cluster(line->trial);
     case CommandLine::Action::kCheckRedis:
-      return check::run_check_redis(*line, commands());
+      return cli::check::run_check_redis(*line, commands());
     case CommandLine::Action::kCheckLog:
       return aof::check_log(line->path, stdout) ? 0 : 1;
     case CommandLine::Action::kDumpLog:
@@ -128,7 +130,7 @@ int run(std::span<const char* const> arguments) {
     case CommandLine::Action::kVerifyArchive:
       return run_verify_archive(*line);
     case CommandLine::Action::kRestore:
-      return line->restore.into.empty() ? run_restore(*line) : into::run_restore_into(*line);
+      return line->restore.into.empty() ? run_restore(*line) : cli::into::run_restore_into(*line);
     case CommandLine::Action::kPrintManPage:
       return print(manual_page());
     case CommandLine::Action::kPrintCompletion:

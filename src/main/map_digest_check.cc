@@ -5,9 +5,9 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "executor/mirror/mirror.h"
 #include "executor/publish_record.h"
 #include "executor/stores/former_stores.h"
-#include "server_state/mirror.h"
 #include "settings/requests.h"
 
 namespace cobnut {

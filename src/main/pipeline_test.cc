@@ -97,5 +97,16 @@ TEST_CASE("pipeline: a mode of the client stays out of shards that a script has 
   }
 }
 
+TEST_CASE("pipeline: a write without valid keys waits for a pause, and WAITAOF for a replica") {
+  const TwinProcess process;
+  PipelineTwins twins(kTwinSetups[1]);
+  Choices none({});
+  PipelineCase tried(RequestGenerator(), none);
+  for (const Bytes last : {"lmpop|left|l|LEFT", "zmpop|0|z|MIN", "waitaof|0|1|0"}) {
+    tried.requests = {words_in("client|pause|100000000|WRITE"), words_in("get|s"), words_in(last)};
+    CHECK(twins.failure_of(tried) == "");
+  }
+}
+
 }  // namespace
 }  // namespace cobnut::testing

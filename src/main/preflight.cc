@@ -10,20 +10,21 @@
 #include <filesystem>
 #include <optional>
 
+#include "base/format.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "cli/archive_commands.h"
 #include "cluster/nodes_text.h"
 #include "cluster/runtime/bus_options.h"
 #include "cluster/runtime/nodes_file.h"
 #include "config/config_command.h"
 #include "config/config_file.h"
+#include "config/loop_count.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
 #include "config/secret_file.h"
 #include "io/sockets.h"
-#include "main/archive_commands.h"
 #include "main/descriptors.h"
-#include "main/loop_count.h"
 #include "net/tls_reloader.h"
 #include "persist/aof/files/log_backup.h"
 #include "settings/ledger.h"
@@ -67,8 +68,8 @@ Status try_ports(const Options& options) {
   if (!options.has_bus()) return Ok{};
   const int64_t bus = cluster::bus_port_of(options);
   if (bus != options.port && bus != options.tls_port) return Ok{};
-  return Error{"the cluster bus and the clients both have port " + std::to_string(bus) +
-               ": set another cluster-port"};
+  return Error{formatted(
+      "the cluster bus and the clients both have port {}: set another cluster-port", bus)};
 }
 
 // Whether one port cannot be taken on both addresses.

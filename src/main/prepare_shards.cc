@@ -39,7 +39,7 @@ void add_side_data(Server& server) {
 Status open_tier(Server& server, const Options& options) {
   if (options.tier_dir.empty()) return Ok{};
   if (const auto warning = tier::file_system_warning(options.tier_dir))
-    log::warning("config", "%s", warning->c_str());
+    log::warning("config", "{}", *warning);
   const tier::Geometry geometry{options.tier_segment_size,
                                 options.tier_size / options.tier_segment_size};
   auto file = tier::open_direct_file(options.tier_dir, geometry.file_bytes());

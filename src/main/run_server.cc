@@ -31,6 +31,7 @@
 #include <thread>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/version.h"
@@ -39,17 +40,17 @@
 #include "command_api/table.h"
 #include "config/config_command.h"
 #include "config/log_options.h"
+#include "config/loop_count.h"
 #include "config/secret_file.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/stores/former_stores.h"
+#include "io/block_signals.h"
 #include "keyspace/hashes/shard_layouts.h"
 #include "keyspace/maps/shard_maps.h"
 #include "main/crash_report.h"
 #include "main/daemon.h"
 #include "main/descriptors.h"
-#include "main/loop_count.h"
 #include "main/map_digest_check.h"
-#include "main/memory_limit_check.h"
 #include "main/memory_trimmer.h"
 #include "main/prepare_shards.h"
 #include "main/services.h"
@@ -57,6 +58,8 @@
 #include "main/signals.h"
 #include "main/start_files.h"
 #include "main/stop_command.h"
+#include "memory/memory_limit.h"
+#include "memory/process_memory.h"
 #include "memory/size_classes.h"
 #include "net/gathering/load_watch.h"
 #include "net/loop_thread.h"
@@ -65,9 +68,11 @@
 #include "script/script_running.h"
 #include "script/script_store.h"
 #include "server_state/client_dismissal.h"
+#include "server_state/compression.h"
 #include "server_state/flush_log.h"
 #include "server_state/hot_keys/tracker.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 #include "settings/keeper.h"
 
 namespace cobnut {
@@ -90,9 +95,9 @@ Status fit_descriptors(Options& options, size_t threads) {
   if (room >= options.maxclients) return Ok{};
   if (room == 0) return too_few_descriptors(threads);
   log::warning("server",
-               "maxclients %lld needs more file descriptors than the limit allows: maxclients is "
-               "now %lld; raise it with ulimit -n",
-               static_cast<long long>(options.maxclients), static_cast<long long>(room));
+               "maxclients {} needs more file descriptors than the limit allows: maxclients is now "
+               "{}; raise it with ulimit -n",
+               options.maxclients, room);
   options.maxclients = room;
   return Ok{};
 }
@@ -100,13 +105,13 @@ Status fit_descriptors(Options& options, size_t threads) {
 void explain_threads(const Options& options, size_t threads, size_t cpus) {
   if (threads < loop_count(options.threads, cpus, 0)) {
     log::info("server",
-              "threads=%zu on %zu CPUs, because maxmemory is small: set threads to have more",
+              "threads={} on {} CPUs, because maxmemory is small: set threads to have more",
               threads, cpus);
   }
   if (threads <= cpus) return;
   log::warning("server",
-               "threads=%zu is more than the %zu CPUs available: a thread that is preempted while "
-               "it holds a lock stripe blocks the others",
+               "threads={} is more than the {} CPUs available: a thread that is preempted while it "
+               "holds a lock stripe blocks the others",
                threads, cpus);
 }
 
@@ -116,12 +121,11 @@ bool is_output_structured(const Options& options) {
 }
 
 void print_start(const Options& options, const Server& server, size_t threads) {
-  char memory[32] = "no limit";
-  if (options.maxmemory > 0)
-    snprintf(memory, sizeof memory, "%.1f MiB", static_cast<double>(options.maxmemory) / (1 << 20));
+  const double mib = static_cast<double>(options.maxmemory) / (1 << 20);
+  const std::string memory = mib > 0 ? formatted("{:.1f} MiB", mib) : "no limit";
   std::string where;
   if (options.port != 0 || options.tls_port != 0) {
-    for (const std::string& address : options.bind) where += (where.empty() ? "" : " ") + address;
+    where = join(options.bind, " ");
     if (options.port != 0) where += " port " + std::to_string(options.port);
     if (options.tls_port != 0) where += " tls-port " + std::to_string(options.tls_port);
   }
@@ -143,7 +147,7 @@ void print_start(const Options& options, const Server& server, size_t threads) {
       "  memory      %s\n"
       "  to stop     Ctrl-C, or %s\n\n",
       kCobnutVersion, redis_version().c_str(), printable(where).c_str(), static_cast<int>(getpid()),
-      threads, server.shards.size(), memory, printable(stop_command(options)).c_str());
+      threads, server.shards.size(), memory.c_str(), printable(stop_command(options)).c_str());
   printf("Server initialized\nReady to accept connections\n");  // tools wait for Redis's words
   fflush(stdout);
 }
@@ -156,7 +160,7 @@ int fail_start(const Options& options, const std::string& reason) {
   }
   fprintf(stderr, "cobnut: %s\n", printable(reason).c_str());
   if (!options.logfile.empty() || options.syslog_enabled)
-    log::warning("server", "cannot start: %s", reason.c_str());
+    log::warning("server", "cannot start: {}", reason);
   return 1;
 }
 
@@ -172,7 +176,7 @@ bool prepare_process(const Options& options, std::span<const std::string> notes,
     return false;
   }
   install_crash_report();
-  for (const std::string& note : notes) log::warning("config", "%s", note.c_str());
+  for (const std::string& note : notes) log::warning("config", "{}", note);
   return true;
 }
 
@@ -180,11 +184,7 @@ bool prepare_process(const Options& options, std::span<const std::string> notes,
 class ServerCron {
  public:
   ServerCron(Server& server, Services& services)
-      : server_(server),
-        services_(services),
-        memory_(server),
-        memory_limit_(server),
-        maps_(server) {}
+      : server_(server), services_(services), memory_(server), maps_(server) {}
 
   void tick() {
     services_.saver.tick();
@@ -193,12 +193,12 @@ class ServerCron {
     services_.tls.tick();
     if (services_.bus != nullptr) services_.bus->secret()->tick();
     if (const int64_t step_ms = follow_wall_clock(); step_ms != 0) {
-      log::info("server", "the system clock jumped by %+.3f s: keys expire by the new time",
+      log::info("server", "the system clock jumped by {:+.3f} s: keys expire by the new time",
                 static_cast<double>(step_ms) / 1000);
     }
     server_.pages.tick();
     memory_.tick();
-    memory_limit_.tick();
+    warn_of_memory_limit();
     flush_log().tick();
     maps_.tick();
     server_.settings.keeper->tick();
@@ -213,6 +213,21 @@ class ServerCron {
   void note_hangup() const { server_.settings.keeper->warn_of_edits(); }
 
  private:
+  // Logs that the process nears the memory of the machine or the container. The kernel's kill
+  // leaves no line in the server log, so this one explains it.
+  void warn_of_memory_limit() {
+    constexpr int64_t kRepeatAfterMs = 10 * 60'000;
+    const int64_t now_ms = monotonic_clock_ms();
+    if (now_ms < warning_due_ms_) return;
+    const uint64_t resident = anonymous_resident_bytes();
+    // The limit of the start comes first, so that a server with room opens no files here.
+    if (!check_resident_memory(resident, {.bytes = server_.machine_bytes})) return;
+    const auto warning = check_resident_memory(resident, recent_memory_limit());
+    if (!warning) return;
+    log::warning("memory", "{}", warning->text());
+    warning_due_ms_ = now_ms + kRepeatAfterMs;
+  }
+
   // The layouts of hashes belong to no shard, but count for maxmemory.
   void publish_layout_memory() {
     const size_t bytes = layout_memory_bytes();
@@ -222,9 +237,9 @@ class ServerCron {
   Server& server_;
   Services& services_;
   MemoryTrimmer memory_;
-  MemoryLimitCheck memory_limit_;
   MapDigestCheck maps_;
   size_t layout_bytes_ = 0;
+  int64_t warning_due_ms_ = 0;  // monotonic
 };
 
 // Signals arrive in the main thread's wait and nowhere else. SHUTDOWN raises SIGTERM.
@@ -325,7 +340,6 @@ Status load_at_start(const sigset_t& signals, const Daemon& daemon, const Option
   return started.ok() ? remove_warm_snapshot(options) : started;
 }
 
-// Replication and the bus begin when the data are loaded.
 // Enters `dir`, and lays its kept settings over the options and the users.
 Result<LedgerStart> enter_with_kept_settings(const Configuration& configuration, Options& options,
                                              acl::UserList& users,
@@ -339,6 +353,7 @@ Result<LedgerStart> enter_with_kept_settings(const Configuration& configuration,
   return kept;
 }
 
+// Replication and the bus begin when the data are loaded.
 Status load_and_start(const sigset_t& signals, Daemon& daemon, const Options& options,
                       Services& services, SettingsKeeper& settings) {
   RETURN_IF_ERROR(settings.start());
@@ -383,9 +398,9 @@ void begin_serving(Server& server, DumpSaver& saver) {
   server.stores.first_role_epoch = server.replication.role_epoch.load();
   if (const int64_t keys = server.stores.outbox_of(kNoMap).keys.load(); keys > 0) {
     log::warning("store",
-                 "%lld writes are dead-lettered, since no map has their store now. Define the map "
+                 "{} writes are dead-lettered, since no map has their store now. Define the map "
                  "again, and see MAP.STORE",
-                 static_cast<long long>(keys));
+                 keys);
   }
   adopt_stores_at_start(server);
   server.stores.save_tenure();
@@ -433,8 +448,8 @@ void start_loops(Loops loops, const Options& options, const Daemon& daemon) {
 }
 
 int fail_listening(const Options& options, const std::string& reason) {
-  log::warning("server", "Failed listening on port %lld, aborting.",
-               static_cast<long long>(options.port != 0 ? options.port : options.tls_port));
+  log::warning("server", "Failed listening on port {}, aborting.",
+               options.port != 0 ? options.port : options.tls_port);
   return fail_start(options, reason);
 }
 

@@ -17,7 +17,7 @@ Status move_client_ports(const Options& before, const Options& after, Acceptor& 
   if (!port_moves && after.bind == before.bind) return Ok{};
   const Status moved = acceptor.move(after);
   if (moved.ok()) return Ok{};
-  log::warning("server", "CONFIG SET: %s; listening as before", moved.error().c_str());
+  log::warning("server", "CONFIG SET: {}; listening as before", moved.error());
   const Bytes port = after.port != before.port ? "port" : "tls-port";
   return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
                     : config_set_failed("bind", "Failed to bind to specified addresses.");
@@ -27,7 +27,7 @@ Status move_client_ports(const Options& before, const Options& after, Acceptor& 
 void move_other_ports(const Options& options, Services& services) {
   const auto warn_of = [](const char* port, const Status& moved) {
     if (moved.ok()) return;
-    log::warning("server", "%s keeps its old addresses: %s", port, moved.error().c_str());
+    log::warning("server", "{} keeps its old addresses: {}", port, moved.error());
   };
   if (services.master_port) warn_of("master-port", services.master_port->follow_bind(options));
   warn_of("sentinel-port", services.sentinel.follow_bind(options));

@@ -11,7 +11,9 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cluster/runtime/bus_thread.h"
 #include "config/durations.h"
 #include "config/option_table.h"
@@ -19,6 +21,7 @@
 #include "main/signals.h"
 #include "persist/snapshot/warm_snapshot.h"
 #include "server_state/cluster.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -30,7 +33,8 @@ constexpr int64_t kTellAfterMs = 1000;    // A longer wait for scripts is logged
 
 const std::bitset<kSlots> kAllSlots = ~std::bitset<kSlots>();
 
-// Signals that came while the server tried to stop asked for the same stop.
+// Signals that came while the server tried to stop asked for the same stop. Call this before any
+// client can see that the stop has failed, because a signal after that asks for a new one.
 void forget_stops() {
   sigset_t stops;
   sigemptyset(&stops);
@@ -53,7 +57,7 @@ void tell_of_lost_keys(const Server& server) {
   unsigned long long keys = 0;
   for (const Shard* shard : server.shards) keys += shard->keyspace.stats().keys.get();
   log::warning("server",
-               "%llu keys are lost with this shutdown: they are not on disk, and no other node of "
+               "{} keys are lost with this shutdown: they are not on disk, and no other node of "
                "this shard is known to have them",
                keys);
 }
@@ -108,7 +112,7 @@ void hand_over_to_valkey(Server& server, replication::Replicator& replicator) {
   const auto heir = std::ranges::max_element(replicas, {}, &ReplicaStats::position);
   if (heir == replicas.end() || heir->position < static_cast<int64_t>(replicator.position()))
     return;
-  log::info("cluster", "Asking replica %s to take over", heir->node_id.c_str());
+  log::info("cluster", "Asking replica {} to take over", heir->node_id);
   replicator.send({"CLUSTER", "FAILOVER", "FORCE", "REPLICAID", heir->node_id});
   // SHUTDOWN ABORT does not end this wait, since the winner would lack later writes.
   const int64_t until_ms = monotonic_clock_ms() + timeout_ms;
@@ -159,6 +163,7 @@ Shutdown::Outcome Shutdown::attempt(int signal) {
     if (asked_.empty()) flags_ = of_signal;  // else SHUTDOWN has raised the signal
   }
   if (is_unsafe()) {
+    forget_stops();
     answer(false);
     return Outcome::kGoesOn;
   }
@@ -234,9 +239,9 @@ Shutdown::Outcome Shutdown::try_to_end() {
     if (saved.ok()) return outcome;
   }
   log::warning("server",
-               "the keys can't be saved, so the server keeps running: %s; to stop it anyway, send "
+               "the keys can't be saved, so the server keeps running: {}; to stop it anyway, send "
                "SHUTDOWN NOSAVE FORCE",
-               saved.error().c_str());
+               saved.error());
   return Outcome::kGoesOn;
 }
 
@@ -299,13 +304,12 @@ void Shutdown::await_outbox(int64_t most_ms, bool waits_for_absent_store) {
 Status Shutdown::check_outbox() {
   const int64_t keys = server_.stores.outbox_keys();
   if (keys == 0 || server_.aof.on.load() || server_.replication.is_replica.load()) return Ok{};
-  const std::string lack =
-      "the stores lack " + std::to_string(keys) + " writes, and no AOF has them";
+  const std::string lack = formatted("the stores lack {} writes, and no AOF has them", keys);
   const MutexLock lock(mutex_);
   if (server_.stores.unsent_keys() > 0 && !flags_.force && !flags_.nosave &&
       !server_.lifecycle.hurries())
     return Error{lack};
-  log::warning("server", "%s", lack.c_str());
+  log::warning("server", "{}", lack);
   return Ok{};
 }
 
@@ -373,8 +377,7 @@ Status Shutdown::save() {
   tell_of_last_step((saves || stays_warm) && !server_.lifecycle.hurries(), server_.aof.on.load());
   replicator_.note_end();
   Status saved = keeper_.settle();
-  if (!saved.ok())
-    log::warning("aof", "cannot flush the AOF at shutdown: %s", saved.error().c_str());
+  if (!saved.ok()) log::warning("aof", "cannot flush the AOF at shutdown: {}", saved.error());
   const bool is_logged = saved.ok() && keeper_.is_whole() && !server_.aof.lacks_keys.load();
   if ((saved.ok() || flags.force) && saves && !server_.lifecycle.hurries()) {
     const InterruptHandler exits(nullptr);
@@ -395,6 +398,7 @@ void Shutdown::release() {
 }
 
 void Shutdown::go_on() {
+  forget_stops();
   release();
   server_.backups.stores_wait_until_ms.store(INT64_MAX);
   server_.stores.batches.is_stopping.store(false);
@@ -414,9 +418,7 @@ void Shutdown::answer(bool ends) {
   flags_ = {};
   is_attempting_ = false;
   is_final_ = ends;
-  if (ends) return;
-  server_.lifecycle.reset_shutdown();
-  forget_stops();
+  if (!ends) server_.lifecycle.reset_shutdown();
 }
 
 }  // namespace cobnut

@@ -31,21 +31,11 @@ bool is_hangup(int signal) {
   if (opened.ok())
     log::info("server", "SIGHUP: reopened the log file");
   else
-    log::warning("server", "SIGHUP: %s; still using the old file", opened.error().c_str());
+    log::warning("server", "SIGHUP: {}; still using the old file", opened.error());
   return true;
 }
 
 }  // namespace
-
-sigset_t block_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&signals, signal);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  // The write that causes one of these signals also fails, and its caller handles that.
-  for (const int signal_number : {SIGPIPE, SIGXFSZ}) signal(signal_number, SIG_IGN);
-  return signals;
-}
 
 int next_stop(const sigset_t& signals, int64_t within_ns, const std::function<void()>& on_hangup) {
   const timespec within{0, within_ns};
@@ -55,7 +45,7 @@ int next_stop(const sigset_t& signals, int64_t within_ns, const std::function<vo
     on_hangup();
     return 0;
   }
-  log::info("server", "%s: stopping", signal == SIGINT ? "Ctrl-C" : "asked to stop");
+  log::info("server", "{}: stopping", signal == SIGINT ? "Ctrl-C" : "asked to stop");
   return signal;
 }
 
@@ -84,8 +74,7 @@ LoadingSignalHandler::LoadingSignalHandler(const sigset_t& signals, std::functio
   if (started.ok())
     thread_ = std::move(*started);
   else
-    log::warning("server", "%s: the shutdown waits until the keys are loaded",
-                 started.error().c_str());
+    log::warning("server", "{}: the shutdown waits until the keys are loaded", started.error());
 }
 
 LoadingSignalHandler::~LoadingSignalHandler() {

@@ -10,9 +10,6 @@
 
 namespace cobnut {
 
-// Call it before the first thread starts.
-sigset_t block_signals();
-
 // The next signal that asks for a stop; 0: there was none within that time.
 // It calls `on_hangup` after a SIGHUP has reopened the log file.
 int next_stop(const sigset_t& signals, int64_t within_ns, const std::function<void()>& on_hangup);

@@ -5,6 +5,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "io/block_signals.h"
+
 namespace cobnut {
 namespace {
 

@@ -2,9 +2,8 @@
 
 namespace cobnut {
 
-DiscardedBlocks::~DiscardedBlocks() {
-  while (step()) {
-  }
+void DiscardedBlocks::free_all() {
+  while (step()) continue;
 }
 
 void DiscardedBlocks::add(char* block, size_t bytes) {

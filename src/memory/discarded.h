@@ -18,10 +18,11 @@ class DiscardedBlocks {
   explicit DiscardedBlocks(LargeAllocator& allocator) : allocator_(allocator) {}
   DiscardedBlocks(const DiscardedBlocks&) = delete;
   DiscardedBlocks& operator=(const DiscardedBlocks&) = delete;
-  ~DiscardedBlocks();  // frees all
+  ~DiscardedBlocks() { free_all(); }
 
   void add(char* block, size_t bytes);  // `bytes` as allocated
   bool step();                          // frees one slice; returns true if more is left
+  void free_all();
   bool empty() const { return blocks_.empty(); }
   size_t held_bytes() const { return held_bytes_; }  // bytes that wait to be freed
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/format.h"
 #include "base/mutex.h"
 #include "memory/discarded.h"
 #include "memory/large.h"
@@ -51,11 +52,11 @@ class ReservationLedger {
   }
   void release(size_t bytes) { reserved_.fetch_sub(bytes); }
 
-  size_t overdraft() {
+  size_t overdraft(size_t more_bytes) {
     const MutexLock lock(mutex_);
-    if (room(0, true) >= 0) return 0;
+    if (room(more_bytes, true) >= 0) return 0;
     reclaim();
-    return static_cast<size_t>(std::max<int64_t>(-room(0, true), 0));
+    return static_cast<size_t>(std::max<int64_t>(-room(more_bytes, true), 0));
   }
 
  private:
@@ -96,7 +97,7 @@ class ReservationLedger {
 
   // Freed blocks stay resident for a while, and the container may have been resized.
   void reclaim() NEEDS(mutex_) {
-    while (discarded_blocks().step()) continue;
+    discarded_blocks().free_all();
     relieve_heap(MemoryReservation::kSmallBytes);
     const MemoryLimit limit = recent_memory_limit();
     // A process without a free file descriptor finds no cgroup.
@@ -110,7 +111,7 @@ class ReservationLedger {
   const CgroupKernelMemory kernel_{""};
 };
 
-thread_local size_t bytes_reserved_for_turn = 0;
+thread_local size_t bytes_reserved_for_turn = 0, sum_of_turn_memory = 0;
 
 }  // namespace
 
@@ -140,15 +141,22 @@ bool reserve_for_turn(size_t bytes) {
   if (!ReservationLedger::instance().reserve(bytes, bytes <= MemoryReservation::kSmallBytes))
     return false;
   bytes_reserved_for_turn = bytes;
+  sum_of_turn_memory += bytes;
   return true;
 }
 
-void release_turn_memory() {
-  if (bytes_reserved_for_turn > 0)
-    ReservationLedger::instance().release(std::exchange(bytes_reserved_for_turn, 0));
+void release_turn_memory(size_t bytes_max) {
+  if (bytes_reserved_for_turn == 0) return;
+  const size_t bytes = std::min(bytes_reserved_for_turn, bytes_max);
+  bytes_reserved_for_turn -= bytes;
+  ReservationLedger::instance().release(bytes);
 }
 
-size_t memory_overdraft() { return ReservationLedger::instance().overdraft(); }
+size_t take_sum_of_turn_memory() { return std::exchange(sum_of_turn_memory, 0); }
+
+size_t memory_overdraft(size_t more_bytes) {
+  return ReservationLedger::instance().overdraft(more_bytes);
+}
 
 uint64_t address_ulimit() {
   uint64_t lowest = UINT64_MAX;
@@ -163,7 +171,7 @@ std::string no_spare_memory_error() {
   const MemoryLimit limit = recent_memory_limit();
   const uint64_t ulimit = address_ulimit();
   return "OOM the command needs more memory than is left of " +
-         (ulimit < limit.bytes ? "the ulimit of " + std::to_string(ulimit >> 20) + " MB"
+         (ulimit < limit.bytes ? formatted("the ulimit of {} MB", ulimit >> 20)
                                : memory_limit_text(limit));
 }
 

@@ -55,13 +55,15 @@ class MemoryReservation {
 };
 
 // Reserves memory that is written after the caller has returned, such as a record for the AOF. The
-// reservation lasts until this thread calls either function again.
+// reservation lasts until this thread makes another one, or releases it.
 [[nodiscard]] bool reserve_for_turn(size_t bytes);
-void release_turn_memory();
+void release_turn_memory(size_t bytes_max = SIZE_MAX);
+// Returns the sum of those reservations since the last call on this thread.
+size_t take_sum_of_turn_memory();
 
 // Returns by how many bytes the process has passed the point at which even small reservations are
-// refused. Any thread.
-size_t memory_overdraft();
+// refused, if it takes `more_bytes` too. Any thread.
+size_t memory_overdraft(size_t more_bytes = 0);
 
 // Returns the lower one of `ulimit -v` and `ulimit -d`, or UINT64_MAX.
 uint64_t address_ulimit();

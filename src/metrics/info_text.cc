@@ -5,6 +5,7 @@
 #include <cmath>
 #include <iterator>
 
+#include "base/format.h"
 #include "base/modules.h"
 #include "base/numbers.h"
 #include "base/text.h"
@@ -16,72 +17,6 @@ namespace cobnut {
 namespace {
 
 using Stats = ServerStats;
-
-// INFO's headings in order. Those with a function have a line for each module, command,
-// error, peer, map or database.
-struct Section {
-  std::string_view name;
-  InfoSections bit;
-  std::string (*lines)(const Stats&) = nullptr;
-};
-std::string hotkeys_lines(const Stats& stats);
-std::string module_lines(const Stats&);
-std::string command_lines(const Stats& stats);
-std::string error_lines(const Stats& stats);
-std::string latency_lines(const Stats& stats);
-std::string request_lines(const Stats& stats);
-std::string map_lines(const Stats& stats);
-std::string index_lines(const Stats& stats);
-std::string keyspace_lines(const Stats& stats);
-std::string replica_lines(const Stats& stats);
-std::string peer_lines(const Stats& stats);
-constexpr Section kSections[] = {
-    {"Server", info_section::kServer},
-    {"Clients", info_section::kClients},
-    {"Memory", info_section::kMemory},
-    {"Persistence", info_section::kPersistence},
-    {"Stats", info_section::kStats},
-    {"Replication", info_section::kReplication, replica_lines},
-    {"CPU", info_section::kCpu},
-    {"Hotkeys", info_section::kHotkeys, hotkeys_lines},
-    {"Modules", info_section::kModules, module_lines},
-    {"Commandstats", info_section::kCommandstats, command_lines},
-    {"Errorstats", info_section::kErrorstats, error_lines},
-    {"Latencystats", info_section::kLatencystats, latency_lines},
-    {"Requests", info_section::kRequests, request_lines},
-    {"Cluster", info_section::kCluster},
-    {"Failover", info_section::kFailover, peer_lines},
-    {"Maps", info_section::kMaps, map_lines},
-    {"Search", info_section::kSearch, index_lines},
-    {"Tier", info_section::kTier},
-    {"Keyspace", info_section::kKeyspace, keyspace_lines},
-};
-
-InfoSections sections_named(std::string_view name) {
-  // As in Redis, this name includes the sections of the modules, and module_list does not.
-  if (equal_ignore_case(name, "modules")) return info_section::kModules | info_section::kSearch;
-  for (const Section& section : kSections) {
-    if (equal_ignore_case(name, section.name)) return section.bit;
-  }
-  if (equal_ignore_case(name, "default")) return info_section::kDefault;
-  if (equal_ignore_case(name, "all") || equal_ignore_case(name, "everything"))
-    return info_section::kAll;
-  return equal_ignore_case(name, "module_list") ? info_section::kModules : 0;
-}
-
-// By the index in kSections.
-const std::vector<const Metric*>& rows_of_section(size_t index) {
-  static const auto all = [] {
-    std::array<std::vector<const Metric*>, std::size(kSections)> rows;
-    for (size_t i = 0; i < rows.size(); i++) {
-      for (const Metric& metric : metric_table()) {
-        if (metric.section == kSections[i].name) rows[i].push_back(&metric);
-      }
-    }
-    return rows;
-  }();
-  return all[index];
-}
 
 // Appends the part of a line after the name.
 void append_info_number(std::string& text, auto number) {
@@ -123,15 +58,15 @@ std::optional<uint64_t> fixed_point_units(double value, int digits) {
 // These are no rows of the table, because Prometheus allows no hyphen in a name.
 std::string hotkeys_lines(const Stats& stats) {
   if (!stats.hotkeys_overhead_ms) return {};
-  return "hotkeys-tracking-active:" + std::to_string(int{stats.hotkeys_active}) +
-         "\r\nhotkeys-cmd-cpu-time:" + std::to_string(*stats.hotkeys_overhead_ms) + "\r\n";
+  return formatted("hotkeys-tracking-active:{}\r\nhotkeys-cmd-cpu-time:{}\r\n",
+                   int{stats.hotkeys_active}, *stats.hotkeys_overhead_ms);
 }
 
 std::string module_lines(const Stats&) {
   std::string lines;
   for (const BuiltInModule& module : kBuiltInModules) {
-    lines += "module:name=" + std::string(module.name) + ",ver=" + std::to_string(kModuleVersion) +
-             ",api=1,filters=0,usedby=[],using=[],options=[]\r\n";
+    lines += formatted("module:name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]\r\n",
+                       module.name, kModuleVersion);
   }
   return lines;
 }
@@ -140,10 +75,9 @@ std::string command_lines(const Stats& stats) {
   std::string lines;
   for (const Stats::Command& command : stats.commands_run) {
     const uint64_t usec = command.nanoseconds / 1000;
-    const double each =
-        command.calls == 0 ? 0 : static_cast<double>(usec) / static_cast<double>(command.calls);
     lines += "cmdstat_" + command.name + ":calls=" + std::to_string(command.calls) +
-             ",usec=" + std::to_string(usec) + ",usec_per_call=" + fixed_point_text(each, 2) +
+             ",usec=" + std::to_string(usec) +
+             ",usec_per_call=" + fixed_point_text(ratio(usec, command.calls), 2) +
              ",rejected_calls=" + std::to_string(command.rejected) +
              ",failed_calls=" + std::to_string(command.failed) + "\r\n";
   }
@@ -153,7 +87,7 @@ std::string command_lines(const Stats& stats) {
 std::string error_lines(const Stats& stats) {
   std::string lines;
   for (const auto& [code, count] : stats.errors_by_code)
-    lines += "errorstat_" + code + ":count=" + std::to_string(count) + "\r\n";
+    lines += formatted("errorstat_{}:count={}\r\n", code, count);
   return lines;
 }
 
@@ -207,9 +141,7 @@ std::string peer_lines(const ServerStats& stats) {
   const auto flag = [](bool is_set) { return is_set ? "1" : "0"; };
   for (size_t i = 0; i < stats.failover->peers.size(); i++) {
     const PeerStats& peer = stats.failover->peers[i];
-    std::string differs;
-    for (const std::string& name : peer.differences)
-      differs += (differs.empty() ? "" : "|") + percent_encoded(name);
+    const std::string differs = join(peer.differences, "|", percent_encoded);
     lines += "failover_peer" + std::to_string(i) + ":host=" + percent_encoded(peer.host) +
              ",port=" + std::to_string(peer.port) + ",id=" + percent_encoded(peer.id) +
              ",role=" + std::string(peer.role_name()) + ",member=" + flag(peer.is_member) +
@@ -223,7 +155,7 @@ std::string peer_lines(const ServerStats& stats) {
 std::string map_lines(const ServerStats& stats) {
   std::string lines;
   for (size_t i = 0; i < stats.maps.size(); i++) {
-    lines += "map" + std::to_string(i) + ":name=" + percent_encoded(stats.maps[i].name);
+    lines += formatted("map{}:name={}", i, percent_encoded(stats.maps[i].name));
     for (const MapMetric& metric : map_metrics()) {
       if (const std::optional<uint64_t> value = metric.get(stats.maps[i]))
         lines.append(",").append(metric.name).append("=").append(std::to_string(*value));
@@ -237,7 +169,7 @@ std::string index_lines(const ServerStats& stats) {
   std::string lines;
   for (size_t i = 0; i < stats.indexes.size(); i++) {
     const SearchIndexStats& index = stats.indexes[i];
-    lines += "index" + std::to_string(i) + ":name=" + percent_encoded(index.name);
+    lines += formatted("index{}:name={}", i, percent_encoded(index.name));
     for (const IndexMetric& metric : kIndexMetrics)
       lines.append(",").append(metric.name).append("=").append(std::to_string(index.*metric.field));
     lines += "\r\n";
@@ -251,11 +183,65 @@ std::string keyspace_lines(const ServerStats& stats) {
   for (size_t db = 0; db < stats.databases.size(); db++) {
     const ServerStats::Database& database = stats.databases[db];
     if (database.keys == 0) continue;
-    lines += "db" + std::to_string(db) + ":keys=" + std::to_string(database.keys) +
-             ",expires=" + std::to_string(database.expiring) +
-             ",avg_ttl=0,subexpiry=" + std::to_string(database.with_expiring_fields) + "\r\n";
+    lines += formatted("db{}:keys={},expires={},avg_ttl=0,subexpiry={}\r\n", db, database.keys,
+                       database.expiring, database.with_expiring_fields);
   }
   return lines;
+}
+
+// INFO's headings in order. Those with a function have a line for each module, command,
+// error, peer, map or database.
+struct Section {
+  std::string_view name;
+  InfoSections bit;
+  std::string (*lines)(const Stats&) = nullptr;
+};
+constexpr Section kSections[] = {
+    {"Server", info_section::kServer},
+    {"Clients", info_section::kClients},
+    {"Memory", info_section::kMemory},
+    {"Persistence", info_section::kPersistence},
+    {"Stats", info_section::kStats},
+    {"Replication", info_section::kReplication, replica_lines},
+    {"CPU", info_section::kCpu},
+    {"Hotkeys", info_section::kHotkeys, hotkeys_lines},
+    {"Modules", info_section::kModules, module_lines},
+    {"Commandstats", info_section::kCommandstats, command_lines},
+    {"Errorstats", info_section::kErrorstats, error_lines},
+    {"Latencystats", info_section::kLatencystats, latency_lines},
+    {"Requests", info_section::kRequests, request_lines},
+    {"Cluster", info_section::kCluster},
+    {"Failover", info_section::kFailover, peer_lines},
+    {"Maps", info_section::kMaps, map_lines},
+    {"Search", info_section::kSearch, index_lines},
+    {"Tier", info_section::kTier},
+    {"Keyspace", info_section::kKeyspace, keyspace_lines},
+};
+
+InfoSections sections_named(std::string_view name) {
+  // As in Redis, this name includes the sections of the modules, and module_list does not.
+  if (equal_ignore_case(name, "modules")) return info_section::kModules | info_section::kSearch;
+  for (const Section& section : kSections) {
+    if (equal_ignore_case(name, section.name)) return section.bit;
+  }
+  if (equal_ignore_case(name, "default")) return info_section::kDefault;
+  if (equal_ignore_case(name, "all") || equal_ignore_case(name, "everything"))
+    return info_section::kAll;
+  return equal_ignore_case(name, "module_list") ? info_section::kModules : 0;
+}
+
+// By the index in kSections.
+const std::vector<const Metric*>& rows_of_section(size_t index) {
+  static const auto all = [] {
+    std::array<std::vector<const Metric*>, std::size(kSections)> rows;
+    for (size_t i = 0; i < rows.size(); i++) {
+      for (const Metric& metric : metric_table()) {
+        if (metric.section == kSections[i].name) rows[i].push_back(&metric);
+      }
+    }
+    return rows;
+  }();
+  return all[index];
 }
 
 }  // namespace

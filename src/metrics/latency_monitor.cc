@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/format.h"
+
 namespace cobnut {
 namespace {
 
@@ -84,10 +86,9 @@ LatencySummary summary_of(const LatencyEvent& event) {
 
 std::string latency_graph(Bytes name, const LatencyEvent& event, int64_t clock_s) {
   const LatencySummary summary = summary_of(event);
-  std::string graph = std::string(name) + " - high " + std::to_string(summary.most_ms) +
-                      " ms, low " + std::to_string(summary.least_ms) + " ms (all time high " +
-                      std::to_string(event.longest_ms) + " ms)\n" +
-                      std::string(kGraphColumns, '-') + "\n";
+  std::string graph =
+      formatted("{} - high {} ms, low {} ms (all time high {} ms)\n{}\n", name, summary.most_ms,
+                summary.least_ms, event.longest_ms, std::string(kGraphColumns, '-'));
   const size_t columns = std::min(event.spikes.size(), kGraphColumns);
   std::vector<std::string> rows(kGraphRows + kLabelRows, std::string(columns, ' '));
   const int64_t range_ms = std::max<int64_t>(summary.most_ms - summary.least_ms, 1);

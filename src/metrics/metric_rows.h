@@ -15,16 +15,6 @@ using Value = MetricValue;
 
 inline Value zero(const Stats&) { return uint64_t{0}; }
 
-template <auto kField>
-Value field(const Stats& stats) {
-  return stats.*kField;
-}
-
-template <auto kField>
-Value flag(const Stats& stats) {
-  return uint64_t{stats.*kField};
-}
-
 template <typename T>
 Value value_of(const T& value) {
   if constexpr (std::is_same_v<T, bool>) {
@@ -32,6 +22,11 @@ Value value_of(const T& value) {
   } else {
     return value;
   }
+}
+
+template <auto kField>
+Value field(const Stats& stats) {
+  return value_of(stats.*kField);
 }
 
 std::span<const Metric> replication_rows();  // the section "Replication" of INFO

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <vector>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/ticks.h"
 #include "base/version.h"
@@ -76,8 +77,7 @@ const Metric kMetricTable[] = {
      "the system call interface with which threads wait for events"},
     {"Server", "gcc_version", kInfo,
      [](const Stats&) -> Value {
-       return std::to_string(__GNUC__) + "." + std::to_string(__GNUC_MINOR__) + "." +
-              std::to_string(__GNUC_PATCHLEVEL__);
+       return formatted("{}.{}.{}", __GNUC__, __GNUC_MINOR__, __GNUC_PATCHLEVEL__);
      },
      "the version of GCC that the compiler reports"},
     {"Server", "process_supervised", kInfo,
@@ -305,7 +305,7 @@ const Metric kMetricTable[] = {
     {"Memory", "number_of_libraries", kGauge, field<&Stats::libraries>,
      "loaded function libraries"},
     // -- Persistence
-    {"Persistence", "loading", kGauge, flag<&Stats::loading>, "1 while the server loads its data"},
+    {"Persistence", "loading", kGauge, field<&Stats::loading>, "1 while the server loads its data"},
     {"Persistence", "loading_start_time", kGauge, field<&Stats::loading_began_s>,
      "Unix time at which loading began; 0: there was no file"},
     {"Persistence", "loading_total_bytes", kGauge, field<&Stats::loading_bytes>,
@@ -323,7 +323,7 @@ const Metric kMetricTable[] = {
     {"Persistence", "async_loading", kGauge, zero, "always 0"},
     {"Persistence", "rdb_changes_since_last_save", kGauge, field<&Stats::changes_since_save>,
      "changes since the last RDB snapshot"},
-    {"Persistence", "rdb_bgsave_in_progress", kGauge, flag<&Stats::saving>,
+    {"Persistence", "rdb_bgsave_in_progress", kGauge, field<&Stats::saving>,
      "1: BGSAVE, a save point or a full sync writes all keys"},
     {"Persistence", "rdb_last_save_time", kGauge, field<&Stats::last_save_s>,
      "Unix time of the last save, or of the start"},
@@ -345,11 +345,11 @@ const Metric kMetricTable[] = {
     {"Persistence", "cobnut_unsupported_commands_skipped", kCounter,
      field<&Stats::unsupported_commands_skipped>,
      "commands of a master or an imported AOF that `skip-unsupported-keys` left out"},
-    {"Persistence", "aof_enabled", kGauge, flag<&Stats::log_on>,
+    {"Persistence", "aof_enabled", kGauge, field<&Stats::log_on>,
      "1 if the append-only log (AOF) is on"},
-    {"Persistence", "aof_rewrite_in_progress", kGauge, flag<&Stats::log_compaction_runs>,
+    {"Persistence", "aof_rewrite_in_progress", kGauge, field<&Stats::log_compaction_runs>,
      "1 during a rewrite or compaction of the AOF"},
-    {"Persistence", "aof_rewrite_scheduled", kGauge, flag<&Stats::log_compaction_scheduled>,
+    {"Persistence", "aof_rewrite_scheduled", kGauge, field<&Stats::log_compaction_scheduled>,
      "1 if a rewrite is about to begin, or an incomplete AOF waits for one"},
     {"Persistence", "aof_last_rewrite_time_sec", kGauge, field<&Stats::log_compaction_took_s>,
      "duration of the last rewrite or compaction; -1: there was none"},
@@ -523,8 +523,7 @@ const Metric kMetricTable[] = {
     {"CPU", "used_cpu_user_children", kCounter, field<&Stats::cpu_user_children_s>,
      "seconds in user mode, ended child processes", 6},
     // -- Cluster
-    {"Cluster", "cluster_enabled", kGauge,
-     [](const Stats& f) -> Value { return uint64_t{f.cluster_enabled}; },
+    {"Cluster", "cluster_enabled", kGauge, field<&Stats::cluster_enabled>,
      "1 on a cluster node; only these and the members of a failover group have the other fields of "
      "INFO cluster"},
     {"Cluster", "cluster_serving", kGauge, of_node<&NodeStats::serves>,
@@ -569,7 +568,7 @@ const Metric kMetricTable[] = {
      "maps that are defined on this node"},
     {"Maps", "maps_digest", kInfo, field<&Stats::maps_digest>,
      "equal on nodes with the same map definitions, in any order; empty: there is no map"},
-    {"Maps", "maps_differ_from_master", kGauge, flag<&Stats::maps_differ_from_master>,
+    {"Maps", "maps_differ_from_master", kGauge, field<&Stats::maps_differ_from_master>,
      "1: this replica has other maps than its master, so a failover changes how keys behave"},
 };
 

@@ -101,7 +101,7 @@ constexpr Metric kReplicationRows[] = {
      "the replication offset, in bytes"},
     {"Replication", "second_repl_offset", kGauge, field<&Stats::second_replication_offset>,
      "the offset at which master_replid2 ended; -1: there was none"},
-    {"Replication", "repl_backlog_active", kGauge, flag<&Stats::has_backlog>,
+    {"Replication", "repl_backlog_active", kGauge, field<&Stats::has_backlog>,
      "1 if there is a replication backlog"},
     {"Replication", "repl_backlog_size", kGauge, field<&Stats::backlog_size>,
      "the option repl-backlog-size"},

@@ -1,5 +1,6 @@
 #include "metrics/request_report.h"
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "metrics/metric_table.h"
 #include "metrics/wait_texts.h"
@@ -25,11 +26,10 @@ std::string band_line(const RequestTotals& totals, size_t index) {
   const RequestTotals::Band& band = totals.bands[index];
   const bool is_last = index + 1 == kBandStartsMs.size();
   const std::string end =
-      is_last ? " ms or longer" : " to " + std::to_string(kBandStartsMs[index + 1]) + " ms";
+      is_last ? " ms or longer" : formatted(" to {} ms", kBandStartsMs[index + 1]);
   const double mean_us = static_cast<double>(band.us.total()) / static_cast<double>(band.requests);
-  return "- " + std::to_string(band.requests) + " took " + std::to_string(kBandStartsMs[index]) +
-         end + ", on average " + duration_in_words(mean_us / 1000) + ": " +
-         shares_in_words(band.us) + ".\n";
+  return formatted("- {} took {}{}, on average {}: {}.\n", band.requests, kBandStartsMs[index], end,
+                   duration_in_words(mean_us / 1000), shares_in_words(band.us));
 }
 
 }  // namespace
@@ -46,9 +46,8 @@ std::string request_info_lines(const RequestTotals& totals) {
   const TimeParts all = totals.all().us;
   for (size_t i = 0; i < kWaitKinds; i++) {
     if (all.values[i] == 0) continue;
-    lines += std::string("request_part_") + kWaitTexts[i].label +
-             ":usec=" + std::to_string(all.values[i]) +
-             ",slow_usec=" + std::to_string(totals.slow().us.values[i]) + "\r\n";
+    lines += formatted("request_part_{}:usec={},slow_usec={}\r\n", kWaitTexts[i].label,
+                       all.values[i], totals.slow().us.values[i]);
   }
   return lines;
 }
@@ -66,8 +65,9 @@ std::string request_report(const RequestTotals& totals) {
         "The slowest were mostly " + activity_in_words(largest) + ". " + wait_text(largest).advice;
   }
   if (lines.empty()) return {};
-  return "From arrival to reply, of " + std::to_string(totals.all().requests) +
-         " requests since the start or CONFIG RESETSTAT:\n\n" + lines + "\n" + advice + "\n";
+  return formatted(
+      "From arrival to reply, of {} requests since the start or CONFIG RESETSTAT:\n\n{}\n{}\n",
+      totals.all().requests, lines, advice);
 }
 
 std::string duration_in_words(double ms) {

@@ -155,7 +155,7 @@ void Acceptor::hand_to_loop(std::shared_ptr<ClientInfo> info, const Options& opt
 void Acceptor::on_accept_error(int error) {
   server_.counters[0].accepts_failed.add();
   server_.counters[0].count_error(ErrorKind::kConnections);
-  log::warning("net", "cannot accept a connection: %s; trying again in a moment", strerror(error));
+  log::warning("net", "cannot accept a connection: {}; trying again in a moment", strerror(error));
 }
 
 }  // namespace cobnut

@@ -10,6 +10,7 @@
 #include "io/lingering.h"
 #include "io/sockets.h"
 #include "io/tls.h"
+#include "memory/discarded.h"
 #include "memory/reservation.h"
 #include "net/acceptor.h"
 #include "net/loop_thread.h"
@@ -24,6 +25,11 @@ constexpr size_t kRoomMost = 4 * 1024 * 1024;  // bytes made room for, whatever 
 constexpr size_t kPiecesMax = 64;              // iovecs of one write: more than one is rare
 // Bytes: then the next socket has its turn. A value of 1 MiB still leaves in one write.
 constexpr size_t kWriteMost = 1024 * 1024 + 1024;
+
+[[gnu::cold]] void log_lack_of_input_memory(const ClientInfo& client) {
+  log::warning("net", "client {} is closed: its requests cannot be buffered for lack of memory",
+               client.address);
+}
 
 }  // namespace
 
@@ -81,7 +87,7 @@ void Connection::turn_away() {
 // What the parser knows to be missing of the argument that is arriving, with its line end.
 size_t Connection::missing_bytes() const {
   const size_t have = input.unread().size();
-  if (have == 0 || parser.wanted() <= have) return 0;
+  if (have == 0 || closing || parser.wanted() <= have) return 0;
   return input.big_arg_missing() + parser.wanted() - have;
 }
 
@@ -90,6 +96,9 @@ Stream::Owner::Room Connection::on_room() {
   const Arena::Window window =
       input.window(thread().home().arena, std::clamp(missing, kReadLeast, kRoomMost));
   const auto room = static_cast<size_t>(window.end - window.begin);
+  // A read into no room ends the input, so the requests so far still get their replies.
+  if (room == 0) [[unlikely]]
+    log_lack_of_input_memory(info());
   // What comes with the header of a big argument has to be copied into its block.
   if (expects_big_arg_ && missing <= kReadLeast) [[unlikely]]
     return {window.begin, std::min(room, kReadLeast)};
@@ -115,10 +124,13 @@ void Connection::on_read(size_t bytes) {
 }
 
 // Whether the process can spare another read. A buffer without a big argument doubles. A usual
-// pipeline runs soon, so it counts as a small request.
+// pipeline runs soon, so it counts as a small request. One that waits can stay in the socket. It
+// would run in large batches later, so it also needs room for their records.
 bool Connection::input_fits(size_t read_bytes) const {
   constexpr size_t kUsualPipelineBytes = 16 << 20;
   if (closing || input.bytes() <= MemoryReservation::kSmallBytes) return true;
+  if (awaits_server())
+    return MemoryReservation(input.bytes()).take(4 * input.unread().size() + read_bytes);
   const bool is_usual = !input.has_big_args() && input.bytes() <= kUsualPipelineBytes;
   const size_t more = is_usual || input.big_arg_missing() > 0 ? read_bytes : input.unread().size();
   return MemoryReservation(is_usual ? 0 : input.bytes()).take(more);
@@ -130,6 +142,7 @@ bool Connection::awaits_server() const {
 }
 
 [[gnu::cold]] void Connection::limit_input_memory(size_t read_bytes) {
+  if (closing) return thread().run_early_turn();  // discards the input
   if (input_fits(read_bytes)) return;
   thread().run_early_turn();
   if (input_fits(read_bytes)) return;
@@ -137,8 +150,7 @@ bool Connection::awaits_server() const {
     holds_input_back_ = true;
     return stream_.pause_reading(true);
   }
-  log::warning("net", "client %s is closed: its requests cannot be buffered for lack of memory",
-               info().address.c_str());
+  log_lack_of_input_memory(info());
   thread().home().counters.query_buffer_limit_disconnections.add();
   if (state() == State::kIdle) {
     // All earlier requests have their replies. The connection lingers, because the client reads
@@ -149,7 +161,9 @@ bool Connection::awaits_server() const {
   } else {
     close();
   }
-  thread().run_early_turn();  // frees the input
+  // Slices would free the unwritten end of a big argument first, while memory is short.
+  thread().run_early_turn();  // discards the input
+  discarded_blocks().free_all();
 }
 
 // A big argument gets its block at the end of a turn. Without an early turn, the next reads would
@@ -163,7 +177,7 @@ void Connection::look_for_big_arg() {
 void Connection::on_end(int error) {
   if (lingers_) return close();
   if (error != 0) {
-    log::verbose("net", "client %s: %s", info().address.c_str(), stream_.reason(error).c_str());
+    log::verbose("net", "client {}: {}", info().address, stream_.reason(error));
     if (state() == State::kIdle || (state() == State::kPostponed && !outlives_peer()))
       return close();
     // What it sent before still runs.
@@ -196,8 +210,7 @@ bool Connection::outlives_peer() const {
     output.clear();
     return true;
   }
-  log::verbose("net", "writing to client %s: %s", info().address.c_str(),
-               stream_.reason(error).c_str());
+  log::verbose("net", "writing to client {}: {}", info().address, stream_.reason(error));
   close();
   return false;
 }
@@ -323,7 +336,7 @@ void Connection::close_over_limit() {
 void Connection::report_output_limit() {
   const bool lacks_memory = output.why_cut() == Output::Cut::kNoMemory;
   log::warning(
-      "net", "client %s is closed: its replies %s owed_bytes=%zu", info().address.c_str(),
+      "net", "client {} is closed: its replies {} owed_bytes={}", info().address,
       lacks_memory ? "cannot be buffered for lack of memory" : "exceed client-output-buffer-limit",
       output.held_bytes());
   thread().home().counters.output_buffer_limit_disconnections.add();

@@ -292,8 +292,7 @@ void LoopThread::close_idle() {
   if (timeout_s == 0) return;
   for (Connection* connection = first_; connection != nullptr; connection = connection->next) {
     if (!connection->idle_since(now_ms() - timeout_s * 1000)) continue;
-    log::verbose("net", "client %s idle for %lld s: closed", connection->info().address.c_str(),
-                 static_cast<long long>(timeout_s));
+    log::verbose("net", "client {} idle for {} s: closed", connection->info().address, timeout_s);
     connection->close();  // destroyed later, by its handle's callback
   }
 }

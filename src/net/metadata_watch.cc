@@ -33,7 +33,7 @@ bool MetadataWatch::look(const Server& server, int64_t now_ms) {
   if (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnMs) return false;
   warned_ms_ = now_ms;
   log::warning("memory",
-               "tables, pools and timers take %.1f %% of maxmemory, more than the %.1f %% of "
+               "tables, pools and timers take {:.1f} % of maxmemory, more than the {:.1f} % of "
                "metadata-space-percentage: there are very many small keys",
                percent, allowed);
   return true;

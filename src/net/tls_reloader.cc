@@ -68,17 +68,16 @@ Status TlsReloader::load(State& state) {
                     .replication = state.for_replication ? context : nullptr,
                     .cluster = state.for_cluster ? context : nullptr};
   const bool has_expired = context->has_expired();
-  (has_expired ? log::warning : log::info)("tls", "the certificate %s is loaded, and %s on %s",
-                                           printable(state.settings.server.cert_file).c_str(),
-                                           has_expired ? "has expired" : "expires",
-                                           context->expiry().c_str());
+  log::at_level(has_expired ? log::Level::kWarning : log::Level::kNotice, "tls",
+                "the certificate {} is loaded, and {} on {}",
+                printable(state.settings.server.cert_file), has_expired ? "has expired" : "expires",
+                context->expiry());
   if (const std::string obstacle = context->cipher_obstacle(); !obstacle.empty())
-    log::warning("tls", "every handshake will fail: %s", obstacle.c_str());
+    log::warning("tls", "every handshake will fail: {}", obstacle);
   if (state.settings.requests_client_cert || state.for_replication || state.for_cluster) {
     if (const std::string obstacle = TlsContext::authority_obstacle(state.settings);
         !obstacle.empty())
-      log::warning("tls", "the certificate of every peer will be refused: %s",
-                   printable(obstacle).c_str());
+      log::warning("tls", "the certificate of every peer will be refused: {}", printable(obstacle));
   }
   return Ok{};
 }
@@ -99,8 +98,8 @@ Status TlsReloader::follow(const Options& options) {
     RETURN_IF_ERROR(load(next));
     if (next.settings.client_names != TlsNameField::kNone && !next.settings.requests_client_cert) {
       log::warning("tls",
-                   "tls-auth-clients-user has no effect, because tls-auth-clients is no: "
-                   "no client is asked for a certificate");
+                   "tls-auth-clients-user has no effect, because tls-auth-clients is no: no client "
+                   "is asked for a certificate");
     }
   }
   state_ = std::move(next);
@@ -127,7 +126,7 @@ void TlsReloader::tick() {
     state_ = std::move(next);
     in_force_.set(state_.contexts);
   } else if (std::exchange(refused_, next.stamps) != next.stamps) {
-    log::warning("tls", "%s; the old certificates stay in force", loaded.error().c_str());
+    log::warning("tls", "{}; the old certificates stay in force", loaded.error());
   }
 }
 

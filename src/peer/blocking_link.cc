@@ -68,10 +68,7 @@ BlockingLink::Opening BlockingLink::connect(ConnectOptions to, const std::string
   Result<int> begun = begin_connecting(to);
   if (!begun.ok()) return Opening::kFailed;
   fd_ = *begun;
-  if (!await(POLLOUT)) {
-    close();
-    return Opening::kFailed;
-  }
+  if (!await(POLLOUT)) return Opening::kFailed;
   int error = 0;
   socklen_t size = sizeof error;
   if (getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size) == 0 && error == 0)
@@ -82,10 +79,7 @@ BlockingLink::Opening BlockingLink::connect(ConnectOptions to, const std::string
 
 bool BlockingLink::handshake() {
   while (tls_ != nullptr && !tls_->is_established()) {
-    if (!may_go_on(tls_->handshake())) {
-      close();
-      return false;
-    }
+    if (!may_go_on(tls_->handshake())) return false;
   }
   return true;
 }
@@ -107,15 +101,16 @@ TlsSession::Step BlockingLink::receive_some(std::span<char> room) {
   return {got < 0 && errno == EAGAIN ? kWantsRead : kFailed};
 }
 
-// Waits until the socket is ready for what the last read or write needs. Returns false on failure.
+// Waits until the socket is ready for what the last read or write needs. A failure closes the link.
 bool BlockingLink::may_go_on(TlsSession::Outcome outcome) {
   using enum TlsSession::Outcome;
   if (outcome == kWantsRead) return await(POLLIN);
   if (outcome == kWantsWrite) return await(POLLOUT);
   if (outcome == kFailed && tls_ != nullptr && !tls_->why().empty()) {
     tls_problem_ = tls_->why();
-    log::verbose("cluster", "a link to another server has failed: %s", tls_problem_.c_str());
+    log::verbose("cluster", "a link to another server has failed: {}", tls_problem_);
   }
+  if (outcome != kDone) close();
   return outcome == kDone;
 }
 
@@ -126,6 +121,7 @@ bool BlockingLink::await(int16_t events) {
     if (poll(&look, 1, static_cast<int>(std::min(left_ms, kLookMs))) > 0) return true;
     left_ms = timeout_ms_ - (monotonic_clock_ms() - began_ms);
   }
+  close();
   return false;
 }
 
@@ -135,10 +131,7 @@ bool BlockingLink::flush() {
   const std::string bytes = std::exchange(out_, {});
   for (Bytes left = bytes; !left.empty();) {
     const TlsSession::Step step = send_some(left);
-    if (!may_go_on(step.outcome)) {
-      close();
-      return false;
-    }
+    if (!may_go_on(step.outcome)) return false;
     left.remove_prefix(step.bytes);
   }
   return true;
@@ -156,10 +149,7 @@ std::optional<std::string> BlockingLink::read_line(size_t bytes_max) {
     }
     char piece[kReadBytes];
     const TlsSession::Step step = receive_some(piece);
-    if (!may_go_on(step.outcome)) {
-      close();
-      return std::nullopt;
-    }
+    if (!may_go_on(step.outcome)) return std::nullopt;
     unread = in_.append(piece, step.bytes);
   }
   std::string line(found);

@@ -56,7 +56,7 @@ class BlockingLink {
   TlsSession::Step send_some(Bytes bytes);
   TlsSession::Step receive_some(std::span<char> room);
   bool may_go_on(TlsSession::Outcome outcome);
-  bool await(int16_t events);
+  bool await(int16_t events);  // It closes the link if it fails.
   void close();
 
   const std::function<bool()> gives_up_;

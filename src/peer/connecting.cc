@@ -10,12 +10,7 @@ namespace cobnut {
 
 std::unique_ptr<Connecting> Connecting::begin(ConnectOptions to, Mailbox& home, Done done,
                                               std::vector<std::string> addresses) {
-  auto shared = std::make_shared<Shared>();
-  {
-    const MutexLock lock(shared->mutex);
-    shared->home = &home;
-  }
-  shared->done = std::move(done);
+  auto shared = std::make_shared<Shared>(std::move(done), &home);
   auto started = start_thread("connect", [shared, to = std::move(to), ips = std::move(addresses)] {
     deliver(shared, ips.empty() ? connect_tcp(to) : connect_to_any(ips, to));
   });

@@ -26,9 +26,9 @@ class Connecting {
 
  private:
   struct Shared {
-    Mutex mutex;
-    Mailbox* home GUARDED_BY(mutex) = nullptr;  // nullptr: nobody waits any more
     Done done;  // only the thread of `home` uses it; empty: nobody waits
+    Mailbox* home GUARDED_BY(mutex) = nullptr;  // nullptr: nobody waits any more
+    Mutex mutex;
   };
   explicit Connecting(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
   static void deliver(const std::shared_ptr<Shared>& shared, Result<int> connected);

@@ -32,8 +32,6 @@ class RespClient final : private PeerSocket::Owner {
   RespClient(Loop& loop, Mailbox& home, ConnectOptions to, const Settings& settings);
   RespClient(Loop& loop, const ConnectedSocket& accepted, const Settings& settings);  // takes it
   ~RespClient() override { close({}); }
-  RespClient(const RespClient&) = delete;
-  RespClient& operator=(const RespClient&) = delete;
 
   bool is_connecting() const { return socket_ == nullptr && !has_failed(); }
   bool has_failed() const { return !problem_.empty(); }    // what came before can still be read

@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "persist/aof/files/log_format.h"
-#include "server_state/feature_table.h"
 
 namespace cobnut::aof {
 
@@ -68,22 +67,9 @@ void ChangeFeed::remove_reader(StreamReader& reader) {
 void ChangeFeed::on_changes(const Effects& effects) {
   const Bytes records = effects.records(), checkpoint = effects.checkpoint();
   if (records.empty()) return;
-  if (!checkpoint.empty()) [[unlikely]]
-    stream_.need_format(kSecondFormat);
-  if (effects.has_outbox_records()) [[unlikely]]
-    stream_.need_format(kOutboxFormat);
-  if (effects.keyless_format() != 0) [[unlikely]]
-    stream_.need_format(effects.keyless_format());
-  if (!effects.moved_in().empty()) [[unlikely]]
-    stream_.need_format(kRenameFormat);
-  if (effects.logs_map_ttl()) [[unlikely]]
-    stream_.need_format(kMapTtlFormat);
-  if (const FeatureSet used = server_.features.used(); used != 0)  // I39
-    kFeatures.for_each(used,
-                       [this](const FeatureRow& row) { stream_.need_format(row.log_format); });
   const bool changes = records.size() != checkpoint.size();
   const bool expired = !effects.changes().empty() && !effects.has_outbox_records() &&
-                       effects.keyless_format() == 0 &&
+                       !effects.has_keyless_records() &&
                        std::ranges::all_of(effects.changes(), [&](const Effects::Change& change) {
                          return is_expiry(change, effects.maps());
                        });
@@ -117,7 +103,7 @@ void ChangeFeed::raise_needs(const Effects& effects, uint64_t position) {
   };
   // No map weakens what a record without a key waits for.
   bool all =
-      effects.keyless_format() != 0 || (effects.changes().empty() && !effects.has_outbox_records());
+      effects.has_keyless_records() || (effects.changes().empty() && !effects.has_outbox_records());
   for (const Effects::Change& change : effects.changes()) {
     all |= change.is_whole();
     if (!change.is_whole() && !comes_from_store(change.event) && !is_expiry(change, effects.maps()))
@@ -143,8 +129,7 @@ uint64_t ChangeFeed::write_replica_set_record(Bytes name, Bytes value) {
   return position;
 }
 
-void ChangeFeed::write_for_log(Bytes records, uint16_t format) {
-  stream_.need_format(format);
+void ChangeFeed::write_for_log(Bytes records) {
   const uint64_t position = stream_.append(records, wall_clock_ms(), 0);
   for (Shard* shard : server_.shards) shard->log_needs.raise({.disk = position});
   for (StreamReader* reader : stream_.readers()) reader->nudge();
@@ -160,7 +145,6 @@ void ChangeFeed::remember(Bytes checkpoint, uint64_t position) {
 
 bool ChangeFeed::checkpoint(const ReplicationCheckpoint& checkpoint, uint64_t since) {
   if (server_.aof.lacks_keys.load()) return false;
-  stream_.need_format(kSecondFormat);
   return append_checkpoint(record_of(checkpoint), since);
 }
 

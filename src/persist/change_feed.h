@@ -54,7 +54,7 @@ class ChangeFeed final : private ChangeListener {
   uint64_t write_replica_set_record(Bytes name, Bytes value);
   // Appends records that replicas skip. They count as a change, so they invalidate the checkpoint
   // before them. REQUIRES: the same.
-  void write_for_log(Bytes records, uint16_t format);
+  void write_for_log(Bytes records);
 
   // Any thread. Notes in the log that the data are those of this history at this offset, if nothing
   // has changed since `since`, the position that matches the offset. False: something has changed,

@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "base/format.h"
 #include "base/log.h"
 #include "executor/locks/shard_guard.h"
 #include "keyspace/cold/cold_values.h"
@@ -36,8 +37,8 @@ Status evict_unreadable(Server& server, int db, const Entry& stub, tier::Fault f
   if (fault == tier::Fault::kDamaged &&
       evict_if_unchanged(server, Key(Bytes(name)), stub.stub().address))
     return Ok{};
-  return Error{"the value of " + log::user_data(name, kShownBytes) + " in database " +
-               std::to_string(db) + " " + explanation_of(fault)};
+  return Error{formatted("the value of {} in database {} {}", log::user_data(name, kShownBytes), db,
+                         explanation_of(fault))};
 }
 
 }  // namespace cobnut

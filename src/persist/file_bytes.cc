@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <utility>
 
 namespace cobnut {
 namespace {
@@ -26,22 +25,19 @@ Result<std::unique_ptr<FileBytes>> FileBytes::open(const std::string& path) {
 }
 
 Result<std::unique_ptr<FileBytes>> FileBytes::take(int file) {
+  Descriptor owned(file);
   struct stat file_stat {};
-  Status ready = fstat(file, &file_stat) == 0 ? Status(Ok{}) : file_error("look at it: ");
-  if (ready.ok() && !S_ISREG(file_stat.st_mode)) ready = Error{"it is no regular file"};
+  if (fstat(file, &file_stat) != 0) return file_error("look at it: ");
+  if (!S_ISREG(file_stat.st_mode)) return Error{"it is no regular file"};
   const auto size = static_cast<size_t>(file_stat.st_size);
   void* at = nullptr;
-  if (ready.ok() && size > 0) {
+  if (size > 0) {
     // Newer kernels align a mapping of this length for huge pages.
     at = mmap(nullptr, whole_steps(size), PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
               -1, 0);
-    if (at == MAP_FAILED) ready = file_error("find addresses for it: ");
+    if (at == MAP_FAILED) return file_error("find addresses for it: ");
   }
-  if (!ready.ok()) {
-    close(file);
-    return Error{ready.error()};
-  }
-  return std::unique_ptr<FileBytes>(new FileBytes(file, static_cast<char*>(at), size));
+  return std::unique_ptr<FileBytes>(new FileBytes(owned.release(), static_cast<char*>(at), size));
 }
 
 Result<std::unique_ptr<FileBytes>> FileBytes::read(const std::string& path) {
@@ -52,14 +48,13 @@ Result<std::unique_ptr<FileBytes>> FileBytes::read(const std::string& path) {
   // advice.
   madvise(file.at_, file.size_, MADV_HUGEPAGE);
   file.bring(file.at_ + file.size_);
-  close(std::exchange(file.file_, -1));
+  file.file_.reset();
   if (!file.problem_.empty()) return Error{file.problem_};
   return opened;
 }
 
 FileBytes::~FileBytes() {
   if (begin_ < size_) munmap(at_ + begin_, whole_steps(size_) - begin_);
-  if (file_ >= 0) close(file_);
 }
 
 const char* FileBytes::bring(const char* end) {
@@ -84,7 +79,7 @@ void FileBytes::forget(const char* end) {
 
 bool FileBytes::copy(size_t at, char* to, size_t bytes) {
   while (bytes > 0 && problem_.empty()) {
-    const ssize_t got = pread(file_, to, bytes, static_cast<off_t>(at));
+    const ssize_t got = pread(file_.get(), to, bytes, static_cast<off_t>(at));
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) problem_ = file_error("read it: ").message;
     if (got == 0) problem_ = "it became shorter while it was read";

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "base/descriptor.h"
 #include "base/result.h"
 #include "rdb/file_reader.h"
 
@@ -38,7 +39,7 @@ class FileBytes final : public rdb::FileInput {
 
   static size_t whole_steps(size_t bytes) { return (bytes + kStep - 1) / kStep * kStep; }
 
-  int file_;
+  Descriptor file_;
   char* const at_;  // addresses for the whole file
   const size_t size_;
   size_t begin_ = 0, there_ = 0;  // the part that is in memory

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "executor/stores/outbox_records.h"
-#include "persist/aof/files/log_format.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 
@@ -11,8 +11,7 @@ OutboxData::OutboxData(Server& server)
     : SideData({.name = "outbox",
                 .command = kOutboxCommand,
                 .has_keys = true,
-                .belongs_to_replica_set = true,
-                .log_format = aof::kOutboxFormat}),
+                .belongs_to_replica_set = true}),
       server_(server) {}
 
 SideData::Next OutboxData::records(size_t shard, const std::string& from, std::string& to) const {

@@ -5,6 +5,7 @@
 
 #include "keyspace/compression/compressible.h"
 #include "keyspace/values/entry_store.h"
+#include "server_state/compression.h"
 #include "server_state/server.h"
 
 namespace cobnut {

@@ -13,10 +13,11 @@ std::string big_endian(uint32_t number) {
   return {reinterpret_cast<const char*>(&swapped), sizeof(swapped)};
 }
 
-void mix_value(Digest& digest, const Entry& entry, int64_t now_ms) {
+Digest with_value(Digest digest, const Entry& entry, int64_t now_ms) {
   digest.mix(big_endian(row_of(entry.type()).digest_number));
   codec_of(entry.type()).digest(digest, entry, now_ms);
   if (entry.has_expiry()) digest.add("!!expire!!");
+  return digest;
 }
 
 }  // namespace
@@ -35,17 +36,12 @@ void Digest::mix(Bytes bytes) {
 
 std::string Digest::hex() const { return hex_digits(sum_); }
 
-Digest value_digest(const Entry& entry, int64_t now_ms) {
-  Digest digest;
-  mix_value(digest, entry, now_ms);
-  return digest;
-}
+Digest value_digest(const Entry& entry, int64_t now_ms) { return with_value({}, entry, now_ms); }
 
 Digest key_digest(Bytes key, const Entry& entry, int64_t now_ms) {
   Digest digest;
   digest.mix(key);
-  mix_value(digest, entry, now_ms);
-  return digest;
+  return with_value(digest, entry, now_ms);
 }
 
 std::string database_mark(int db) { return big_endian(static_cast<uint32_t>(db)); }

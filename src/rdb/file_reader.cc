@@ -1,8 +1,9 @@
 #include "rdb/file_reader.h"
 
 #include <algorithm>
-#include <optional>
+#include <charconv>
 
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
@@ -38,7 +39,7 @@ class FileParser {
   Result<FileInfo> read() {
     if (!read_header()) return Error{"it is not an RDB file"};
     if (!readable_version(version_))
-      return Error{"it has version " + std::to_string(version_) + ", which is not known here"};
+      return Error{formatted("it has version {}, which is not known here", version_)};
     if (follows_ == Follows::kNothing) {
       RETURN_IF_ERROR(check_sum(file_.all().size()));
     }
@@ -59,19 +60,8 @@ class FileParser {
     const Bytes header = in_.raw(kFileHeaderBytes);
     const bool known = header.starts_with("REDIS") || header.starts_with("VALKEY");
     if (in_.failed() || !known) return false;
-    const std::optional<int64_t> version = parse_padded(header.substr(header[0] == 'R' ? 5 : 6));
-    if (!version) return false;
-    version_ = static_cast<uint16_t>(*version);
-    return true;
-  }
-
-  static std::optional<int64_t> parse_padded(Bytes digits) {
-    int64_t number = 0;
-    for (const char digit : digits) {
-      if (digit < '0' || digit > '9') return std::nullopt;
-      number = number * 10 + (digit - '0');
-    }
-    return number;
+    const Bytes digits = header.substr(header[0] == 'R' ? 5 : 6);
+    return std::from_chars(digits.begin(), digits.end(), version_).ptr == digits.end();
   }
 
   // The sum is the end of the first `size` bytes. 0: the writer did not sum.
@@ -133,8 +123,10 @@ class FileParser {
 
   std::string shown_key() const {
     constexpr size_t kShown = 512;  // bytes
-    return (log::hides_user_data() ? "a key" : "key " + in_quotes(next_.name.substr(0, kShown))) +
-           " of database " + std::to_string(next_.db);
+    return formatted(
+        "{} of database {}",
+        log::hides_user_data() ? "a key" : "key " + in_quotes(next_.name.substr(0, kShown)),
+        next_.db);
   }
 
   Status skip_unsupported_key() {
@@ -157,12 +149,6 @@ class FileParser {
     skip_module_fields(in_, forget_);
     if (info_.skipped_modules.size() < kModulesNamedMax)
       info_.skipped_modules.insert(std::move(module));
-    return Ok{};
-  }
-
-  Status foreign_indexes() {
-    const auto release = [this] { file_.forget(file_.all().data() + offset()); };
-    read_foreign_indexes(in_, release, info_.foreign_indexes);
     return Ok{};
   }
 
@@ -209,12 +195,14 @@ class FileParser {
         info_.libraries.emplace_back(in_.text(&name_));
         return Ok{};
       case Opcode::kModuleData:
-        return has_foreign_indexes(in_) ? foreign_indexes() : skip_module_data();
+        if (!has_foreign_indexes(in_)) return skip_module_data();
+        read_foreign_indexes(in_, forget_, info_.foreign_indexes);
+        return Ok{};
       case Opcode::kHashTemplate:
         templates_.read(in_);
         return Ok{};
       default:
-        return Error{"it has a part of type " + std::to_string(code) + ", which is not known here"};
+        return Error{formatted("it has a part of type {}, which is not known here", code)};
     }
   }
 

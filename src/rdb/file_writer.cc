@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/files.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "rdb/crc64.h"
@@ -21,11 +22,7 @@ namespace {
 
 constexpr uint64_t kSyncedAtOnce = 1 << 20;  // bytes: the kernel keeps the core for a whole piece
 
-std::string header_of(uint16_t version) {
-  char text[kFileHeaderBytes + 1];
-  snprintf(text, sizeof text, "REDIS%04u", unsigned{version} % 10000);
-  return text;
-}
+std::string header_of(uint16_t version) { return formatted("REDIS{:04}", version % 10000); }
 
 }  // namespace
 
@@ -34,12 +31,10 @@ Result<std::unique_ptr<FileWriter>> FileWriter::create(const std::string& path,
                                                        const std::string& temporary_tag) {
   if (path.empty()) return Error{"there is no file to save to: `dbfilename` is empty"};
   const std::string directory = path.substr(0, path.rfind('/') + 1);  // with its slash, or empty
-  std::string temporary = directory + "temp-" + temporary_tag + std::to_string(getpid()) + ".rdb";
+  std::string temporary = formatted("{}temp-{}{}.rdb", directory, temporary_tag, getpid());
   const int file = open(temporary.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
   if (file < 0) return Error{"cannot create " + temporary + ": " + strerror(errno)};
-  std::unique_ptr<FileWriter> writer(new FileWriter(path, std::move(temporary), file, form));
-  writer->header();
-  return writer;
+  return std::unique_ptr<FileWriter>(new FileWriter(path, std::move(temporary), file, form));
 }
 
 Result<std::unique_ptr<FileWriter>> FileWriter::create_unnamed(const std::string& directory,
@@ -49,9 +44,7 @@ Result<std::unique_ptr<FileWriter>> FileWriter::create_unnamed(const std::string
   if (file < 0)
     return Error{"cannot create a file in " + (directory.empty() ? "memory" : directory) + ": " +
                  strerror(errno)};
-  std::unique_ptr<FileWriter> writer(new FileWriter("", "", file, form));
-  writer->header();
-  return writer;
+  return std::unique_ptr<FileWriter>(new FileWriter("", "", file, form));
 }
 
 FileWriter::~FileWriter() {
@@ -60,17 +53,9 @@ FileWriter::~FileWriter() {
   if (!temporary_.empty()) unlink(temporary_.c_str());
 }
 
-Status FileWriter::failed(const char* what) const { return failed(what, strerror(errno)); }
-
 Status FileWriter::failed(const char* what, const std::string& why) const {
   const std::string name = temporary_.empty() ? "a file for replicas" : temporary_;
   return Error{std::string("cannot ") + what + " " + name + ": " + why};
-}
-
-void FileWriter::add_aux_field(Bytes name, Bytes value) {
-  out_.fixed(Opcode::kAuxiliary);
-  out_.text(name);
-  out_.text(value);
 }
 
 void FileWriter::header() {
@@ -168,9 +153,9 @@ Status FileWriter::finish() {
   if (hashes_without_ttls_ > 0) {
     log::warning(
         "replication",
-        "a snapshot leaves out the field TTLs of %llu hashes, because its reader has not announced "
+        "a snapshot leaves out the field TTLs of {} hashes, because its reader has not announced "
         "support for them. If it supports them, list it in repl-field-ttl-replicas",
-        static_cast<unsigned long long>(hashes_without_ttls_));
+        hashes_without_ttls_);
   }
   out_.fixed(Opcode::kEnd);
   Status done = write_out(out_.written());

@@ -6,7 +6,9 @@
 // Owner: one thread, which holds no shard.
 #pragma once
 
+#include <cerrno>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <string>
 #include <utility>
@@ -39,7 +41,7 @@ class FileWriter {
 
   // Servers skip an auxiliary field whose name they do not know. Do not add one between a key and
   // its own auxiliary fields.
-  void add_aux_field(Bytes name, Bytes value);
+  void add_aux_field(Bytes name, Bytes value) { out_.aux_field(name, value); }
   void add_library(Bytes code);  // a function library; call it before all keys
   Status add(int db, const KeyRecords& records);
   const FileForm& form() const { return form_; }
@@ -55,10 +57,11 @@ class FileWriter {
         temporary_(std::move(temporary)),
         file_(file),
         form_(form),
-        out_(form.compressed ? LongTexts::kCompressed : LongTexts::kPlain) {}
+        out_(form.compressed ? LongTexts::kCompressed : LongTexts::kPlain) {
+    header();
+  }
   void header();
-  Status failed(const char* what) const;  // by errno
-  Status failed(const char* what, const std::string& why) const;
+  Status failed(const char* what, const std::string& why = strerror(errno)) const;
   Status write_out(Bytes bytes);
   Status write_piece(Bytes bytes);
   bool move_to_memory();

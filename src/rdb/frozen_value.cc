@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <bit>
+#include <string>
+#include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "base/assert.h"
 #include "base/clock.h"
-#include "rdb/frozen_bits.h"
-#include "rdb/frozen_leaves.h"
+#include "types/bloom/large_filter.h"
+#include "types/suggestion/dictionary.h"
 
 namespace cobnut::rdb {
 namespace {
@@ -36,21 +39,165 @@ void fill_nothing(Writer&, const Gap&) {}
 
 }  // namespace
 
-// Says when a slice ends.
-class FrozenValue::SliceLimit {
+// The bits of a large Bloom filter as they were when it was frozen. Each added
+// item changes bytes all over the filter, so copies of whole blocks would soon cover all of it.
+// This class keeps the old value of each changed byte instead, in 4 bytes. It knows the blocks by
+// their offsets, because a filter that grows may move.
+class FrozenBits {
  public:
-  SliceLimit(size_t least, size_t usual, int64_t deadline_us)
-      : least_(least), usual_(usual), deadline_us_(deadline_us) {}
+  explicit FrozenBits(const bloom::LargeFilter& filter) : filter_(filter) {}
 
-  void add(size_t bytes) { bytes_ += bytes; }
-  bool is_reached() const {
-    return bytes_ >= least_ && (bytes_ >= usual_ || monotonic_clock_us() >= deadline_us_);
-  }
+  // Blocks get the numbers from 0 on. REQUIRES: `bits` follow the block before in the filter's
+  // blob, and have at most 64 KiB.
+  void add_block(Bytes bits);
+
+  struct Overlap {
+    size_t block;
+    Bytes bytes;  // empty if there is no such block
+  };
+  // Returns the first block that has some of these bytes of the blob.
+  Overlap first_overlap(Bytes bytes) const;
+  // Keeps the present value of these bytes. Returns false, and keeps nothing, if a copy of the
+  // block would be cheaper.
+  bool keep(const Overlap& overlap);
+  // Appends the block as it was, and frees what was kept of it. REQUIRES: once for each block.
+  void write(Writer& out, size_t number);
+
+  size_t kept_bytes() const { return kept_bytes_; }
 
  private:
-  const size_t least_, usual_;  // bytes
-  const int64_t deadline_us_;
-  size_t bytes_ = 0;
+  struct OldByte {
+    uint16_t at;  // in its block
+    char value;
+  };
+  struct Block {
+    size_t begin, end;         // offsets in the blob
+    std::vector<OldByte> old;  // in the order of the changes
+  };
+
+  size_t offset_of(Bytes bytes) const {
+    return static_cast<size_t>(bytes.data() - filter_.blob().data());
+  }
+
+  const bloom::LargeFilter& filter_;
+  std::vector<Block> blocks_;
+  size_t kept_bytes_ = 0;
+};
+
+void FrozenBits::add_block(Bytes bits) {
+  const size_t begin = offset_of(bits);
+  ASSERT(bits.size() <= size_t{UINT16_MAX} + 1 && (blocks_.empty() || blocks_.back().end <= begin));
+  blocks_.push_back({begin, begin + bits.size(), {}});
+}
+
+FrozenBits::Overlap FrozenBits::first_overlap(Bytes bytes) const {
+  const size_t begin = offset_of(bytes), end = begin + bytes.size();
+  const auto block = std::ranges::upper_bound(blocks_, begin, {}, &Block::end);
+  if (block == blocks_.end() || block->begin >= end) return {0, {}};
+  const size_t first = std::max(begin, block->begin);
+  return {static_cast<size_t>(block - blocks_.begin()),
+          filter_.blob().substr(first, std::min(end, block->end) - first)};
+}
+
+bool FrozenBits::keep(const Overlap& overlap) {
+  Block& block = blocks_[overlap.block];
+  const size_t count = block.old.size() + overlap.bytes.size();
+  if (count * sizeof(OldByte) > block.end - block.begin) return false;
+  const size_t capacity = block.old.capacity();
+  size_t at = offset_of(overlap.bytes) - block.begin;
+  for (const char value : overlap.bytes) block.old.push_back({static_cast<uint16_t>(at++), value});
+  kept_bytes_ += (block.old.capacity() - capacity) * sizeof(OldByte);
+  return true;
+}
+
+// A byte may have changed twice. Its first change is undone last.
+void FrozenBits::write(Writer& out, size_t number) {
+  Block& block = blocks_[number];
+  const Bytes now = filter_.blob().substr(block.begin, block.end - block.begin);
+  if (block.old.empty()) return out.raw(now);
+  const std::vector<OldByte> old = std::exchange(block.old, {});
+  kept_bytes_ -= old.capacity() * sizeof(OldByte);
+  std::string then(now);
+  for (size_t i = old.size(); i-- > 0;) then[old[i].at] = old[i].value;
+  out.raw(then);
+}
+
+// The leaves of suggestions that have changed since their dictionary was frozen.
+// A leaf only points to its suggestions, and with payloads they take many kilobytes. So a change of
+// the leaf keeps just these pointers, and a suggestion is copied when it changes itself.
+class FrozenLeaves {
+ public:
+  bool has(uint32_t piece) const { return leaves_.contains(piece); }
+  // Keeps the pointers of a leaf that is about to change. Returns false, and keeps nothing, if a
+  // copy of its suggestions would hardly be larger. REQUIRES: !has(piece).
+  bool keep(uint32_t piece, const suggestion::Leaf& leaf);
+  // Copies the suggestion at this address, if a kept leaf still points to it.
+  void before_change(const char* block);
+  // Appends the suggestions that the leaf had, and forgets it. REQUIRES: has(piece).
+  void write(Writer& out, uint32_t piece);
+
+  size_t kept_bytes() const { return kept_bytes_; }
+
+ private:
+  static constexpr size_t kKeptPointerBytes =
+      48;  // in the vector, and a node and a bucket of the map
+
+  struct KeptLeaf {
+    std::vector<const suggestion::Suggestion*> unchanged;
+    std::vector<std::string> copies;  // the others, serialized
+  };
+
+  std::unordered_map<uint32_t, KeptLeaf> leaves_;
+  std::unordered_map<const void*, uint32_t> piece_of_;  // for each unchanged suggestion
+  size_t kept_bytes_ = 0;
+};
+
+bool FrozenLeaves::keep(uint32_t piece, const suggestion::Leaf& leaf) {
+  size_t bytes = 0;
+  for (const suggestion::Suggestion* each : leaf.used()) bytes += each->block_bytes();
+  if (bytes <= 2 * kKeptPointerBytes * leaf.size) return false;
+  leaves_[piece].unchanged.assign(leaf.used().begin(), leaf.used().end());
+  for (const suggestion::Suggestion* each : leaf.used()) piece_of_[each] = piece;
+  kept_bytes_ += kKeptPointerBytes * leaf.size;
+  return true;
+}
+
+void FrozenLeaves::before_change(const char* block) {
+  const auto found = piece_of_.find(block);
+  if (found == piece_of_.end()) return;
+  KeptLeaf& leaf = leaves_.at(found->second);
+  piece_of_.erase(found);
+  const auto* const changing = reinterpret_cast<const suggestion::Suggestion*>(block);
+  std::erase(leaf.unchanged, changing);
+  Writer serialized(LongTexts::kPlain);
+  save_suggestion(serialized, *changing);
+  leaf.copies.push_back(serialized.written());
+  kept_bytes_ += leaf.copies.back().size();
+}
+
+void FrozenLeaves::write(Writer& out, uint32_t piece) {
+  const KeptLeaf& leaf = leaves_.at(piece);
+  for (const std::string& copy : leaf.copies) {
+    out.raw(copy);
+    kept_bytes_ -= kKeptPointerBytes + copy.size();
+  }
+  for (const suggestion::Suggestion* each : leaf.unchanged) {
+    save_suggestion(out, *each);
+    piece_of_.erase(each);
+    kept_bytes_ -= kKeptPointerBytes;
+  }
+  leaves_.erase(piece);
+}
+
+// Says when a slice ends.
+struct FrozenValue::SliceLimit {
+  bool is_reached() const {
+    return bytes >= least_bytes && (bytes >= usual_bytes || monotonic_clock_us() >= deadline_us);
+  }
+
+  const size_t least_bytes, usual_bytes;
+  const int64_t deadline_us;
+  size_t bytes = 0;
 };
 
 // A document in slices cannot be compressed, since it is one text. So only a large one suits.
@@ -131,12 +278,12 @@ bool FrozenValue::write_slice(Writer& out, size_t bytes, int64_t deadline_us) {
   out.needs_version(outline_.version());
   do {
     if (is_measuring()) {
-      limit.add(measure_next());
+      limit.bytes += measure_next();
       continue;
     }
     const size_t before = out.written().size();
     write_piece(out, next_piece(type_ == Type::kSuggestions && is_written_[0]));
-    limit.add(out.written().size() - before);
+    limit.bytes += out.written().size() - before;
   } while (unwritten_ > 0 && !limit.is_reached());
   return unwritten_ > 0;
 }
@@ -153,14 +300,14 @@ bool FrozenValue::write_pieces(size_t bytes, int64_t deadline_us, const TakePiec
   do {
     const uint32_t number = next_piece(true);
     if (is_measuring() && pieces_[number].copy == nullptr) {
-      limit.add(measure_next());
+      limit.bytes += measure_next();
       continue;
     }
     if (number != first + count || run.written().size() >= bytes) end_run();
     if (count++ == 0) first = number;
     const size_t before = run.written().size();
     write_piece(run, number);
-    limit.add(run.written().size() - before);
+    limit.bytes += run.written().size() - before;
   } while (unwritten_ > 0 && !limit.is_reached());
   end_run();
   return unwritten_ > 0;

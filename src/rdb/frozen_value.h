@@ -10,8 +10,8 @@
 //       moves one: defragmentation and the tier leave collections alone.
 //   Y3  Each piece is written once. A block that changes before then is serialized into a copy
 //       first, and only the first time. So a new block that gets the address of an old one is never
-//       read. Of a Bloom filter, only the changed bytes are kept (frozen_bits.h), and of long
-//       suggestions only the changed ones (frozen_leaves.h). A compressed block is copied as it
+//       read. Of a Bloom filter, only the changed bytes are kept (FrozenBits), and of long
+//       suggestions only the changed ones (FrozenLeaves). A compressed block is copied as it
 //       is, so that a trim does not need the plain size of all that it removes.
 //   Y4  A value that loses its key stays intact until release().
 //   Y5  Before a value moves to another shard, all blocks that are still needed are copied.
@@ -51,8 +51,6 @@ class FrozenValue final : private BlockObserver {
   // this object keeps has grown or shrunk. REQUIRES: suits(); `head` has LongTexts::kPlain.
   FrozenValue(const Entry& entry, Writer head, std::function<void(int64_t bytes)> charge);
   ~FrozenValue() override;  // It needs no shard. REQUIRES: release() was called.
-  FrozenValue(const FrozenValue&) = delete;
-  FrozenValue& operator=(const FrozenValue&) = delete;
 
   // Appends the next slice. It ends after about `bytes`, or at the monotonic `deadline_us`, but not
   // before it has dealt with one piece. Y7 may extend it to 4 times `bytes`. False: that was the
@@ -81,7 +79,7 @@ class FrozenValue final : private BlockObserver {
     Gap gap;                            // the last piece has an empty one
     std::unique_ptr<std::string> copy;  // Y3
   };
-  class SliceLimit;
+  struct SliceLimit;
 
   void before_change(const char* block) override;
   void before_write(Bytes bytes) override;

@@ -92,31 +92,21 @@ int64_t deadline_of(int64_t number, int64_t none) {
   return number <= kStoredDeadlineMax ? number : -1;
 }
 
-bool load_metadata(Reader& in, HashBuilder& hash) {
-  const auto earliest_ms = in.fixed<int64_t>();
+// kHashMetadata has the deadline in front of a field, and kHash2 after its value.
+bool load_expiring_fields(Reader& in, ValueType type, HashBuilder& hash) {
+  const bool is_in_front = type == ValueType::kHashMetadata;
+  const int64_t earliest_ms = is_in_front ? in.fixed<int64_t>() : 0;
   if (earliest_ms < 0 || earliest_ms > kStoredDeadlineMax) return false;
-  const size_t fields = in.count(3);
+  const size_t fields = in.count(is_in_front ? 3 : 2 + sizeof(int64_t));
   std::string field_scratch, value_scratch;
   for (size_t i = 0; i < fields; i++) {
-    const uint64_t after = in.length();
+    const uint64_t after = is_in_front ? in.length() : 0;
     const Bytes field = in.text(&field_scratch);
     const Bytes value = in.text(&value_scratch);
-    if (in.failed() || after > static_cast<uint64_t>(kStoredDeadlineMax)) return false;
-    const int64_t deadline_ms =
-        after == 0 ? kNoDeadline : earliest_ms + static_cast<int64_t>(after) - 1;
-    if (!add_field(hash, field, value, deadline_ms)) return false;
-  }
-  return !in.failed();
-}
-
-bool load_hash2(Reader& in, HashBuilder& hash) {
-  const size_t fields = in.count(2 + sizeof(int64_t));
-  std::string field_scratch, value_scratch;
-  for (size_t i = 0; i < fields; i++) {
-    const Bytes field = in.text(&field_scratch);
-    const Bytes value = in.text(&value_scratch);
-    const auto deadline_ms = in.fixed<int64_t>();
-    if (in.failed() || !add_field(hash, field, value, deadline_of(deadline_ms, -1))) return false;
+    if (after > static_cast<uint64_t>(kStoredDeadlineMax)) return false;
+    int64_t deadline_ms = after == 0 ? kNoDeadline : earliest_ms + static_cast<int64_t>(after) - 1;
+    if (!is_in_front) deadline_ms = deadline_of(in.fixed<int64_t>(), -1);
+    if (in.failed() || !add_field(hash, field, value, deadline_ms)) return false;
   }
   return !in.failed();
 }
@@ -200,9 +190,8 @@ bool load_pairs(Reader& in, ValueType type, HashBuilder& hash) {
 bool load_fields(Reader& in, ValueType type, const HashLimits& limits, HashBuilder& hash) {
   switch (type) {
     case ValueType::kHashMetadata:
-      return load_metadata(in, hash);
     case ValueType::kHash2:
-      return load_hash2(in, hash);
+      return load_expiring_fields(in, type, hash);
     case ValueType::kHashListpackEx:
       return load_listpack_ex(in, hash);
     case ValueType::kHash: {
@@ -219,7 +208,13 @@ bool load_fields(Reader& in, ValueType type, const HashLimits& limits, HashBuild
   }
 }
 
-bool load_plain_hash(Reader& in, ValueType type, const Options& options, Loaded& loaded) {
+bool load_hash(Reader& in, ValueType type, const Options& options, Loaded& loaded) {
+  if (holds_own_template(type)) {
+    const std::optional<std::string> plain = expand_own_template(in, type);
+    if (!plain) return false;
+    Reader fields(*plain);
+    return load_hash(fields, ValueType::kHash, options, loaded);
+  }
   // What comes packed stays so, however long its texts are, as on Redis.
   const bool packed = type == ValueType::kHashListpack || type == ValueType::kHashZiplist;
   const HashLimits limits{static_cast<size_t>(options.hash_max_listpack_entries),
@@ -233,16 +228,6 @@ bool load_plain_hash(Reader& in, ValueType type, const Options& options, Loaded&
   loaded.value.bytes = loaded.bytes;
   hash.stored();  // in `loaded`
   return true;
-}
-
-bool load_hash(Reader& in, ValueType type, const Options& options, Loaded& loaded) {
-  if (holds_own_template(type)) {
-    const std::optional<std::string> plain = expand_own_template(in, type);
-    if (!plain) return false;
-    Reader fields(*plain);
-    return load_plain_hash(fields, ValueType::kHash, options, loaded);
-  }
-  return load_plain_hash(in, type, options, loaded);
 }
 
 }  // namespace

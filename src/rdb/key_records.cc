@@ -26,16 +26,8 @@ void KeyRecords::add(Bytes key, const Entry& entry, const AccessHistory& use, in
 
 // Writes all that precedes the type of the value.
 void KeyRecords::begin_key(Bytes key, const Entry& entry, const AccessHistory& use) {
-  if (entry.is_sticky()) {
-    out_.fixed(Opcode::kAuxiliary);
-    out_.text(kNoEvictAux);
-    out_.text("yes");
-  }
-  if (entry.has_map_ttl()) {
-    out_.fixed(Opcode::kAuxiliary);
-    out_.text(kMapTtlAux);
-    out_.text("yes");
-  }
+  if (entry.is_sticky()) out_.aux_field(kNoEvictAux, "yes");
+  if (entry.has_map_ttl()) out_.aux_field(kMapTtlAux, "yes");
   if (entry.has_expiry()) {
     out_.fixed(Opcode::kExpiryMs);
     out_.fixed(entry.expiry_ms());

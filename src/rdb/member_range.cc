@@ -20,52 +20,15 @@ ValueType range_type(Type type, bool deadlines) {
   return deadlines ? ValueType::kZsetDeadlines : ValueType::kZset2;
 }
 
-class RangeWriter {
- public:
-  RangeWriter(Writer& out, const Entry& entry)
-      : out_(out),
-        type_(entry.type()),
-        collection_(*entry.collection()),
-        has_deadlines_(collection_.next_expiry_ms() != kNoDeadline) {
-    out_.type(range_type(type_, has_deadlines_));
-    count_at_ = out_.open_length();
+// Visits about `count` members from the cursor on. Returns the next cursor, or 0 at the end.
+uint64_t scan_members(const Entry& entry, uint64_t cursor, size_t count, const auto& visit) {
+  if (entry.type() == Type::kZset) {
+    return static_cast<const SortedSet&>(*entry.collection())
+        .scan(cursor, count, [&](SortedSet::Location place) { visit(place.view()); });
   }
-
-  // Writes about `count` members from the cursor on. Returns the next cursor, or 0 at the end.
-  uint64_t scan(uint64_t cursor, size_t count) {
-    if (type_ == Type::kZset) {
-      return static_cast<const SortedSet&>(collection_)
-          .scan(cursor, count, [this](SortedSet::Location place) {
-            out_.text(place.member());
-            out_.double_binary(place.score());
-            end_member(place.deadline_ms());
-          });
-    }
-    return static_cast<const MemberTable&>(collection_)
-        .scan(cursor, count, [this](const TableMember& member) {
-          out_.text(member.key);
-          if (type_ == Type::kHash) out_.text(member.value);
-          end_member(member.deadline_ms);
-        });
-  }
-  bool has_reached(RangeSize size) const {
-    return members_ >= size.members || out_.written().size() - count_at_ >= size.bytes;
-  }
-  void finish() { out_.close_length(count_at_, members_); }
-
- private:
-  void end_member(int64_t deadline_ms) {
-    if (has_deadlines_) out_.fixed(deadline_ms == kNoDeadline ? int64_t{-1} : deadline_ms);
-    members_++;
-  }
-
-  Writer& out_;
-  const Type type_;
-  const Collection& collection_;
-  const bool has_deadlines_;
-  size_t count_at_ = 0;
-  uint32_t members_ = 0;
-};
+  return static_cast<const MemberTable&>(*entry.collection())
+      .scan(cursor, count, [&](const TableMember& member) { visit(member_view(member)); });
+}
 
 }  // namespace
 
@@ -82,16 +45,32 @@ uint64_t save_member_range(Writer& out, const Entry& entry, uint64_t first, Rang
   const Collection& collection = *entry.collection();
   const size_t fitting = size.bytes * collection.elements() / collection.bytes();
   const size_t step = std::max<size_t>(std::min(fitting, size.members) / kStepsOfRange, 1);
-  RangeWriter range(out, entry);
+
+  const Type type = entry.type();
+  const bool has_deadlines = collection.next_expiry_ms() != kNoDeadline;
+  out.type(range_type(type, has_deadlines));
+  const size_t count_at = out.open_length();
+  uint32_t members = 0;
+  const auto write = [&](const MemberView& member) {
+    out.text(member.name);
+    if (type == Type::kHash) out.text(member.value);
+    if (type == Type::kZset) out.double_binary(member.score);
+    if (has_deadlines)
+      out.fixed(member.deadline_ms == kNoDeadline ? int64_t{-1} : member.deadline_ms);
+    members++;
+  };
+  const auto is_full = [&] {
+    return members >= size.members || out.written().size() - count_at >= size.bytes;
+  };
   uint64_t last = 0;
   // A short rest joins this range. As a range of its own, a reader might make a listpack of it,
   // which turns a score of -0 into 0.
   const auto has_short_rest = [&] { return UINT64_MAX - last < (last - first) / 2; };
   do {
-    cursor = range.scan(cursor, step);
+    cursor = scan_members(entry, cursor, step, write);
     last = (cursor << kHashCursorShift) - 1;  // the cursor 0 gives UINT64_MAX
-  } while (cursor != 0 && (!range.has_reached(size) || has_short_rest()));
-  range.finish();
+  } while (cursor != 0 && (!is_full() || has_short_rest()));
+  out.close_length(count_at, members);
   return last;
 }
 

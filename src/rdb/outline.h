@@ -10,6 +10,10 @@
 #include "rdb/writer.h"
 #include "types/stream/stream_id.h"
 
+namespace cobnut::suggestion {
+struct Suggestion;
+}
+
 namespace cobnut::rdb {
 
 struct Gap {
@@ -29,6 +33,7 @@ void outline_list(Writer& out, const Collection& value, const AtGap& at_gap);
 void outline_stream(Writer& out, const Collection& value, const AtGap& at_gap);
 // The gaps may be filled in any order.
 void outline_suggestions(Writer& out, const Collection& value, const AtGap& at_gap);
+void save_suggestion(Writer& out, const suggestion::Suggestion& saved);
 // Each gap stands for at most kFilterGapBytes of the blob, as they are.
 constexpr size_t kFilterGapBytes = 32 << 10;
 void outline_filter(Writer& out, const Collection& value, const AtGap& at_gap);

@@ -29,18 +29,12 @@ int64_t ziplist_int24(Reader& in) {
 
 listpack::Value ziplist_value(Reader& in) {
   const uint8_t encoding = in.byte();
-  switch (encoding >> 6) {
-    case 0:
-      return ziplist_text(in, encoding & 63);
-    case 1:
-      return ziplist_text(in, static_cast<size_t>(encoding & 63) << 8 | in.byte());
-    case 2:
-      if (encoding != 0x80) break;
-      return ziplist_text(in, std::byteswap(in.fixed<uint32_t>()));
-    default:
-      break;
-  }
+  if (encoding >> 6 == 0) return ziplist_text(in, encoding & 63);
+  if (encoding >> 6 == 1)
+    return ziplist_text(in, static_cast<size_t>(encoding & 63) << 8 | in.byte());
   switch (encoding) {
+    case 0x80:
+      return ziplist_text(in, std::byteswap(in.fixed<uint32_t>()));
     case 0xc0:
       return integer_value_of(in.fixed<int16_t>());
     case 0xd0:

@@ -153,11 +153,10 @@ bool take_set_pack(Reader& in, ValueType type, const SetLimits& limits, Loaded& 
     const size_t integers = intset::IntsetView(pack).count();
     if (integers == 0 || integers > limits.intset_entries) return false;
     loaded.value = {.type = Type::kSet, .encoding = Encoding::kIntset, .bytes = pack};
-    in = ahead;
-    return true;
+  } else {
+    if (!listpack::valid(pack) || !is_set_like_ours(listpack::View(pack), limits)) return false;
+    loaded.value = {.type = Type::kSet, .encoding = Encoding::kListpack, .bytes = pack};
   }
-  if (!listpack::valid(pack) || !is_set_like_ours(listpack::View(pack), limits)) return false;
-  loaded.value = {.type = Type::kSet, .encoding = Encoding::kListpack, .bytes = pack};
   in = ahead;
   return true;
 }

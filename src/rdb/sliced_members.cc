@@ -8,14 +8,117 @@
 #include "base/hash.h"
 #include "keyspace/values/collection.h"
 #include "rdb/key_records.h"
+#include "rdb/member_range.h"
+#include "types/member_table/member_table.h"
+#include "types/zset/sorted_set.h"
 
 namespace cobnut::rdb {
+
+// Visits the members of a large hash, set or sorted set in steps, between which it may change. A
+// member that stays unchanged throughout is visited exactly once.
+//
+// A table is walked in the order of its hashes. A sorted set is walked from its highest member
+// down, which is the order that loads fastest.
+class MemberWalk {
+ public:
+  virtual ~MemberWalk() = default;
+
+  // These two are about the members that have not expired at `now_ms`.
+  virtual size_t living(int64_t now_ms) const = 0;
+  virtual bool has_deadlines(int64_t now_ms) const = 0;
+
+  // Visits about `count` members. False: the walk has ended, and may not be used any more.
+  using Visit = std::function<void(const MemberView&)>;
+  virtual bool step(size_t count, const Visit& visit) = 0;
+  virtual bool has_passed(const MemberView& member) const = 0;
+  virtual bool may_meet(Bytes name) const = 0;  // in a later step, with whatever value or score
+};
+
 namespace {
 
 // Bytes of a value in memory that are serialized between two looks at the clock.
 constexpr size_t kStepBytes = 4 << 10;
 constexpr size_t kNamesForgottenAtOnce = 1024;
 constexpr size_t kNameNodeBytes = 80;  // a node of the tree, with its hash and string
+
+class TableWalk final : public MemberWalk {
+ public:
+  explicit TableWalk(const MemberTable& table) : table_(table) {}
+
+  size_t living(int64_t now_ms) const override { return table_.living(now_ms); }
+  bool has_deadlines(int64_t now_ms) const override {
+    return table_.elements_with_deadline() > table_.elements() - living(now_ms);
+  }
+
+  bool step(size_t count, const Visit& visit) override {
+    cursor_ =
+        table_.scan(cursor_, count, [&](const TableMember& each) { visit(member_view(each)); });
+    return cursor_ != 0;
+  }
+  bool has_passed(const MemberView& member) const override { return !may_meet(member.name); }
+  bool may_meet(Bytes name) const override { return table_.cursor_of(name) >= cursor_; }
+
+ private:
+  const MemberTable& table_;
+  uint64_t cursor_ = 0;
+};
+
+class SortedSetWalk final : public MemberWalk {
+ public:
+  explicit SortedSetWalk(const SortedSet& set) : set_(set) {}
+
+  size_t living(int64_t now_ms) const override {
+    const size_t all = set_.elements();
+    return set_.next_expiry_ms() >= now_ms ? all : all - set_.expired_between(0, all, now_ms);
+  }
+  // next_expiry_ms() alone does not tell, since it may be that of a member which is gone.
+  bool has_deadlines(int64_t now_ms) const override {
+    constexpr size_t kRanksAtOnce = 1024;
+    if (set_.next_expiry_ms() == INT64_MAX) return false;
+    for (size_t begin = 0; begin < set_.elements(); begin += kRanksAtOnce) {
+      const size_t end = std::min(begin + kRanksAtOnce, set_.elements());
+      if (set_.expired_between(begin, end, INT64_MAX) > set_.expired_between(begin, end, now_ms))
+        return true;
+    }
+    return false;
+  }
+
+  bool step(size_t count, const Visit& visit) override {
+    const size_t ahead = last_ ? set_.rank_of(last_->score, last_->name) : set_.elements();
+    if (ahead == 0) return false;
+    SortedSet::Location place = set_.at_rank(ahead - 1);
+    visit(place.view());
+    for (size_t visited = 1; visited < std::min(count, ahead); visited++) {
+      place = set_.previous(place);
+      visit(place.view());
+    }
+    last_ = Visited{place.score(), std::string(place.member())};
+    return ahead > count;
+  }
+  bool has_passed(const MemberView& member) const override {
+    if (!last_) return false;
+    return member.score == last_->score ? member.name >= last_->name : member.score > last_->score;
+  }
+  bool may_meet(Bytes) const override { return true; }
+
+ private:
+  struct Visited {
+    double score;
+    std::string name;
+  };
+
+  const SortedSet& set_;
+  std::optional<Visited> last_;
+};
+
+// The collection outlives the walk; the entry need not.
+std::unique_ptr<MemberWalk> walk_of(const Entry& entry) {
+  ASSERT(has_member_ranges(entry));
+  const Collection& collection = *entry.collection();
+  if (entry.type() == Type::kZset)
+    return std::make_unique<SortedSetWalk>(static_cast<const SortedSet&>(collection));
+  return std::make_unique<TableWalk>(static_cast<const MemberTable&>(collection));
+}
 
 }  // namespace
 
@@ -24,7 +127,7 @@ SlicedMembers::SlicedMembers(Bytes key, const Entry& entry, const Keyspace& home
     : file_form_(form),
       now_ms_(now_ms),
       charge_(std::move(charge)),
-      walk_(MemberWalk::of(entry)),
+      walk_(walk_of(entry)),
       members_(walk_->living(now_ms)) {
   if (members_ == 0) return;
   collection_ = entry.collection();
@@ -37,6 +140,8 @@ SlicedMembers::SlicedMembers(Bytes key, const Entry& entry, const Keyspace& home
   member_form_ = MemberForm::begin(head_->out_, entry.type(), members_, earliest_ms);
   add_charge(head_->size());
 }
+
+SlicedMembers::~SlicedMembers() { ASSERT(collection_ == nullptr && charged_bytes_ == 0); }
 
 void SlicedMembers::take_slice(int64_t budget_us, KeyRecords* slice) {
   ASSERT_EQ(slice->size(), size_t{0});

@@ -28,18 +28,17 @@
 #include "keyspace/values/member_observer.h"
 #include "rdb/key_records.h"
 #include "rdb/member_form.h"
-#include "rdb/member_walk.h"
 #include "rdb/sliced_record.h"
 
 namespace cobnut::rdb {
+
+class MemberWalk;
 
 class SlicedMembers final : public SlicedRecord, private MemberObserver {
  public:
   SlicedMembers(Bytes key, const Entry& entry, const Keyspace& home, int64_t now_ms,
                 const FileForm& form, Charge charge);
-  ~SlicedMembers() override { ASSERT(collection_ == nullptr && charged_bytes_ == 0); }
-  SlicedMembers(const SlicedMembers&) = delete;
-  SlicedMembers& operator=(const SlicedMembers&) = delete;
+  ~SlicedMembers() override;
 
   void take_slice(int64_t budget_us, KeyRecords* slice) override;
   void abandon() override;

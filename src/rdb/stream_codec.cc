@@ -135,10 +135,7 @@ void save_producers(Writer& out, const StreamValue& stream) {
   }
   out.length(producers.added);
   out.length(producers.duplicates);
-  if (stream.producers() == nullptr || !looks_unused(producers)) return;
-  out.fixed(Opcode::kAuxiliary);
-  out.text(kOwnLimitsAux);
-  out.text("yes");
+  if (stream.producers() != nullptr && looks_unused(producers)) out.aux_field(kOwnLimitsAux, "yes");
 }
 
 // Redis 7.0 has no place for them in the value.
@@ -153,10 +150,7 @@ void save_active_times(Writer& out, const StreamValue& stream) {
       needed = needed || active_ms != (*consumer)->seen_ms;
     }
   }
-  if (!needed) return;
-  out.fixed(Opcode::kAuxiliary);
-  out.text(kActiveTimesAux);
-  out.text(times);
+  if (needed) out.aux_field(kActiveTimesAux, times);
 }
 
 void write_stream(Writer& out, const StreamValue& stream) {
@@ -185,12 +179,7 @@ void digest_stream(Digest& digest, const Entry& entry, int64_t) {
 
 // -- load
 
-StreamId load_id(Reader& in) {
-  StreamId id;
-  id.ms = in.length();
-  id.seq = in.length();
-  return id;
-}
+StreamId load_id(Reader& in) { return {.ms = in.length(), .seq = in.length()}; }
 
 bool load_blocks(Reader& in, StreamValue& stream) {
   const size_t blocks = in.count(1 + kRawIdBytes + 1);
@@ -228,26 +217,25 @@ struct Delivered {
 bool load_pending(Reader& in, std::vector<Delivered>& pending) {
   const size_t count = in.count(kRawIdBytes + sizeof(int64_t) + 1);
   for (size_t i = 0; i < count; i++) {
-    Delivered delivered;
-    delivered.id = id_of(in.raw(kRawIdBytes));
-    delivered.ms = in.fixed<int64_t>();
-    delivered.deliveries = in.length();
+    const Delivered delivered{
+        .id = id_of(in.raw(kRawIdBytes)), .ms = in.fixed<int64_t>(), .deliveries = in.length()};
     if (i > 0 && delivered.id <= pending.back().id) return false;
     pending.push_back(delivered);
   }
   return !in.failed();
 }
 
-// False: the entry is not among the group's, or it is another consumer's. Without a consumer, the
-// entry is released.
-bool assign_pending(StreamId id, Consumer* consumer, StreamValue& stream, ConsumerGroup& group,
-                    const std::vector<Delivered>& pending) {
-  const auto at = std::lower_bound(
-      pending.begin(), pending.end(), id,
-      [](const Delivered& delivered, const StreamId& wanted) { return delivered.id < wanted; });
-  if (at == pending.end() || at->id != id || group.find_pending(id)) return false;
-  consumer != nullptr ? group.assign(stream, id, consumer, at->ms, at->deliveries)
-                      : group.release(stream, id, at->deliveries);
+// Reads `count` ids. False: an entry is not among the group's, or it is another consumer's. Without
+// a consumer, the entries are released.
+bool assign_pending(Reader& in, size_t count, Consumer* consumer, StreamValue& stream,
+                    ConsumerGroup& group, const std::vector<Delivered>& pending) {
+  for (size_t i = 0; i < count; i++) {
+    const StreamId id = id_of(in.raw(kRawIdBytes));
+    const auto at = std::ranges::lower_bound(pending, id, {}, &Delivered::id);
+    if (at == pending.end() || at->id != id || group.find_pending(id)) return false;
+    consumer != nullptr ? group.assign(stream, id, consumer, at->ms, at->deliveries)
+                        : group.release(stream, id, at->deliveries);
+  }
   return true;
 }
 
@@ -263,19 +251,7 @@ bool load_consumer(Reader& in, ValueType type, StreamValue& stream, ConsumerGrou
   if (in.failed() || group.find_consumer(name) != nullptr) return false;
   Consumer* consumer = group.create_consumer(stream, name, std::max<int64_t>(seen_ms, 0));
   consumer->active_ms = std::max(active_ms, Consumer::kNever);
-  for (size_t i = 0; i < count; i++) {
-    if (!assign_pending(id_of(in.raw(kRawIdBytes)), consumer, stream, group, pending)) return false;
-  }
-  return true;
-}
-
-bool load_released(Reader& in, StreamValue& stream, ConsumerGroup& group,
-                   const std::vector<Delivered>& pending) {
-  const size_t count = in.count(kRawIdBytes);
-  for (size_t i = 0; i < count; i++) {
-    if (!assign_pending(id_of(in.raw(kRawIdBytes)), nullptr, stream, group, pending)) return false;
-  }
-  return !in.failed();
+  return assign_pending(in, count, consumer, stream, group, pending);
 }
 
 bool load_group(Reader& in, ValueType type, StreamValue& stream) {
@@ -293,7 +269,8 @@ bool load_group(Reader& in, ValueType type, StreamValue& stream) {
   const size_t consumers = in.count(1 + sizeof(int64_t) + 1);
   for (size_t i = 0; i < consumers; i++)
     if (!load_consumer(in, type, stream, *group, pending)) return false;
-  if (type >= ValueType::kStreamListpacks5 && !load_released(in, stream, *group, pending))
+  if (type >= ValueType::kStreamListpacks5 &&
+      !assign_pending(in, in.count(kRawIdBytes), nullptr, stream, *group, pending))
     return false;
   return !in.failed() && group->pending().size() == pending.size();
 }

@@ -6,8 +6,7 @@ namespace {
 bool save_string(Writer& out, const Entry& entry, int64_t) {
   out.type(ValueType::kString);
   TextBuffer buffer;
-  entry.encoding() == Encoding::kInt ? out.integer_text(entry.integer())
-                                     : out.text(entry.text(buffer));
+  out.text(entry.text(buffer));
   return true;
 }
 

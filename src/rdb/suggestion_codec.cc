@@ -5,7 +5,6 @@
 
 #include "base/numbers.h"
 #include "rdb/codec.h"
-#include "rdb/frozen_leaves.h"
 #include "rdb/module_fields.h"
 #include "rdb/outline.h"
 #include "types/suggestion/dictionary.h"
@@ -53,6 +52,13 @@ bool load_suggestions(Reader& in, ValueType, const Options&, Loaded& loaded) {
 constexpr uint64_t kSuggestionsIds[] = {kSuggestionsId};
 
 }  // namespace
+
+void save_suggestion(Writer& out, const suggestion::Suggestion& saved) {
+  ModuleWriter fields(out);
+  fields.text(saved.text());
+  fields.real(saved.score);
+  fields.text(saved.payload());
+}
 
 void outline_suggestions(Writer& out, const Collection& value, const AtGap& at_gap) {
   const auto& dictionary = static_cast<const suggestion::Dictionary&>(value);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/log.h"
 #include "base/quoting.h"
 #include "base/text.h"
@@ -43,11 +44,9 @@ void UnsupportedKeys::add(Bytes type, int db, Bytes key) {
 }
 
 std::string UnsupportedKeys::describe(Bytes advice) const {
-  std::string text;
-  for (const auto& [type, of_type] : by_type_) {
-    if (!text.empty()) text += ", ";
-    text += printable(type) + " (" + std::to_string(of_type.keys) + ")";
-  }
+  std::string text = join(by_type_, ", ", [](const auto& each) {
+    return formatted("{} ({})", printable(each.first), each.second.keys);
+  });
   text.append(". ").append(advice);
   return log::hides_user_data() ? text : text + ". Examples: " + examples();
 }
@@ -68,8 +67,8 @@ std::string UnsupportedKeys::examples() const {
       if (round >= of_type.examples.size() || text.size() >= kEnoughBytes) continue;
       const Example& example = of_type.examples[round];
       if (!text.empty()) text += ", ";
-      text += printable(type) + " " + in_quotes(example.key) + " in database " +
-              std::to_string(example.db);
+      text +=
+          formatted("{} {} in database {}", printable(type), in_quotes(example.key), example.db);
     }
   }
   return text;

@@ -64,9 +64,10 @@ void Writer::text(Bytes text) {
   out_.append(text);
 }
 
-void Writer::integer_text(int64_t value) {
-  char digits[kIntTextMax];
-  text({digits, format_int(value, digits)});
+void Writer::aux_field(Bytes name, Bytes value) {
+  fixed(Opcode::kAuxiliary);
+  text(name);
+  text(value);
 }
 
 bool Writer::small_integer(Bytes text) {

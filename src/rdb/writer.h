@@ -57,10 +57,7 @@ class Writer {
   void close_length(size_t at, uint32_t length);
   // As short as it can be: an integer of 32 bits, LZF, or as it is.
   void text(Bytes text);
-  void integer_text(int64_t value);  // its decimal text
-  void element(const listpack::Value& value) {
-    value.is_integer ? integer_text(value.integer) : text(value.bytes);
-  }
+  void aux_field(Bytes name, Bytes value);  // with its opcode
   // About so many bytes will follow. Growing step by step would copy them again.
   void expect(size_t bytes);
   void raw(Bytes bytes) { out_.append(bytes); }

@@ -8,20 +8,12 @@
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/random.h"
+#include "base/text.h"
 #include "config/option_table.h"
 #include "io/sockets.h"
-#include "server_state/cluster.h"
+#include "server_state/stores.h"
 
 namespace cobnut::replication {
-namespace {
-
-std::optional<MasterLink::Master> master_of(const Options& options) {
-  const std::vector<std::string> argv = split_words(options.replicaof);
-  if (argv.size() != 2) return std::nullopt;
-  return MasterLink::Master{argv[0], parse_int(argv[1]).value_or(0), 0};
-}
-
-}  // namespace
 
 Replicator::Replicator(Server& server, aof::ChangeFeed& feed, DumpSaver& saver)
     : server_(server),
@@ -56,13 +48,14 @@ void Replicator::take_role() {
   const OptionsReadGuard reads(server_.options);
   const Options& options = server_.options.current();
   follow_options(options);
-  const auto master = master_of(options);
-  if (!master || options.has_failover_group()) return;  // In a group the bus obeys `replicaof`.
+  if (options.has_failover_group()) return;  // In a group the bus obeys `replicaof`.
+  const std::vector<std::string> master = split_words(options.replicaof);
+  if (master.size() != 2) return;
   {
     const MutexLock lock(mutex_);
     stats_.link = LinkState::kConnect;
-    stats_.master_host = master->host;
-    stats_.master_port = master->port;
+    stats_.master_host = master[0];
+    stats_.master_port = parse_int(master[1]).value_or(0);
   }
   change_role(true);
 }
@@ -178,8 +171,6 @@ void Replicator::on_timer() {
   checkpoint();
 }
 
-ClusterSecret& Replicator::cluster_secret() { return *server_.cluster.cluster->secret(); }
-
 Options Replicator::options() {
   const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kReplication);
   return server_.options.current();
@@ -203,8 +194,6 @@ void Replicator::applied(Bytes bytes, int64_t end) {
   if (link_ != nullptr) link_->applied();
 }
 
-void Replicator::link_changed() { publish_stats(); }
-
 void Replicator::publish_stats() {
   const MutexLock lock(mutex_);
   stats_.offset = applier_.offset();
@@ -227,7 +216,7 @@ void Replicator::adopt_now(const ConnectedSocket& socket, const std::vector<std:
   static_cast<void>(peer.say(std::vector<Bytes>(said.begin(), said.end() - 1)));
   peer.user = said.back();
   peer.make_of_stream = applier_.speaks_valkey() ? kValkeyMake : kRedisMake;
-  peer.features = &server_.features;
+  peer.has_extended_streams = &server_.replication.has_extended_streams;
   const Options now = options();
   if (now.repl_disable_tcp_nodelay) delay_small_packets(socket.fd);
   if (ends_) {

@@ -128,25 +128,12 @@ class Replicator final : public Replication,
 
   // -- The MasterLink::Home interface
   Options options() override;
-  Loop& loop() override { return loop_; }
-  Mailbox& mailbox() override { return *this; }
-  std::shared_ptr<const TlsContext> tls() override { return server_.tls.get().replication; }
-  std::string host_to_dial(const MasterLink::Master& master) override;
-  Clients& clients() override { return server_.clients; }
-  const AppendOnlyLogState& aof() override { return server_.aof; }
-  ReplicationCounts& counts() override { return server_.replication.counts; }
-  Applier& applier() override { return applier_; }
-  SnapshotLoader& loader() override { return loader_; }
   std::string history() override;
   void rename_history(const std::string& id) override;
   bool may_apply() override;
   bool is_log_full() override;
   uint64_t queue_bytes() override { return sender_.queue_bytes(); }
-  BackupHooks* backup_hooks() override { return backup_hooks_; }
-  std::string node_id() override;
-  ClusterSecret& cluster_secret() override;
-  void take_over() override;
-  void link_changed() override;
+  void link_changed() override { publish_stats(); }
   void handed_over(bool done) override;
 
   bool follow(const MasterLink::Master& master);

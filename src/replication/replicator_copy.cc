@@ -2,10 +2,8 @@
 // stops replicating when they require it.
 #include <utility>
 
-#include "base/log.h"
 #include "io/socket_watch.h"
 #include "replication/replicator.h"
-#include "server_state/cluster.h"
 
 namespace cobnut::replication {
 
@@ -23,22 +21,6 @@ void Replicator::master_answered(MasterAnswer answer) {
   post_call([this, answer = std::move(answer)] {
     if (link_ != nullptr) link_->master_answered(answer);
   });
-}
-
-std::string Replicator::node_id() { return server_.cluster.cluster->view()->myself().id; }
-
-// The job for the shards must not outlive the bus, so a server that stops begins none.
-void Replicator::take_over() {
-  if (server_.lifecycle.phase() != Phase::kServing) return;
-  if (link_->master().role_epoch != server_.replication.role_epoch.load())
-    return;  // the role or the master has changed meanwhile
-  log::info("replication", "Forced failover primary request accepted: the master is shutting down");
-  using admin_request::Failover;
-  server_.cluster.cluster->submit(
-      Failover{Failover::How::kForce}, [](const Cluster::Answer& answer) {
-        if (answer.is_error)
-          log::warning("replication", "this replica cannot take over: %s", answer.text.c_str());
-      });
 }
 
 void Replicator::with_final_offset(std::function<void(int64_t)> then) {

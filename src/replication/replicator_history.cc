@@ -8,6 +8,7 @@
 #include "executor/locks/shard_guard.h"
 #include "keyspace/upkeep.h"
 #include "replication/replicator.h"
+#include "server_state/stores.h"
 
 namespace cobnut::replication {
 

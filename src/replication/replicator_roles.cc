@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "executor/home_loop.h"
@@ -11,7 +12,7 @@
 #include "replication/replicator.h"
 #include "server_state/archive.h"
 #include "server_state/client_dismissal.h"
-#include "server_state/failover_group.h"
+#include "server_state/stores.h"
 
 namespace cobnut::replication {
 
@@ -79,14 +80,6 @@ std::optional<MasterLink::Master> Replicator::followed() const {
       .host = stats_.master_host, .port = stats_.master_port, .id = stats_.master_id};
 }
 
-std::string Replicator::host_to_dial(const MasterLink::Master& master) {
-  if (server_.cluster.group == nullptr) return master.host;
-  const FailoverGroup::View view = server_.cluster.group->view();
-  for (const PeerView& peer : view->peers)
-    if (peer.id == master.id && peer.host == master.host) return peer.host_to_dial();
-  return master.host;
-}
-
 void Replicator::show_link_down() {
   if (stats_.link == LinkState::kConnected) stats_.down_s = 0;
   stats_.link = LinkState::kConnect;
@@ -121,10 +114,10 @@ bool Replicator::follow(const MasterLink::Master& master) {
   for (const auto& client : server_.clients.all()) {
     if (was_master) wake_client(*client, UnblockReason::kRoleChanged);
   }
-  show_master(master.host + " " + std::to_string(master.port));
+  show_master(formatted("{} {}", master.host, master.port));
   if (!master.host.empty())
-    log::info("replication", "this server is a replica of %s:%lld from now on", master.host.c_str(),
-              static_cast<long long>(master.port));
+    log::info("replication", "this server is a replica of {}:{} from now on", master.host,
+              master.port);
   post_role({master});
   return true;
 }
@@ -192,9 +185,10 @@ void Replicator::begin_link(MasterLink::Master master) {
   }
   tell_history();
   if (was_master || history().empty()) sender_.close_replicas("this server has another master");
+  const MasterLink::Parts parts = {server_, loop_, *this, applier_, loader_, backup_hooks_};
   MasterLink::Home& home = *this;
   const int64_t now_ms = monotonic_clock_ms();
-  link_ = std::make_unique<MasterLink>(home, std::move(master), link_broke_ms(now_ms));
+  link_ = std::make_unique<MasterLink>(home, parts, std::move(master), link_broke_ms(now_ms));
   link_->tick(now_ms);
 }
 
@@ -263,7 +257,7 @@ void Replicator::advance_failover(int64_t now_ms) {
     if (!chosen && !failover_.is_late(now_ms)) return;
   }
   if (chosen) {
-    log::info("replication", "Failover target %s:%d: %s, failing over.", chosen->address.c_str(),
+    log::info("replication", "Failover target {}:{}: {}, failing over.", chosen->address,
               chosen->port,
               chosen->offset == sender_.offset() ? "it is synced" : "time out exceeded");
     post_with_all_shards(server_, [this, to = *chosen] {
@@ -280,7 +274,7 @@ void Replicator::advance_failover(int64_t now_ms) {
 }
 
 void Replicator::handed_over(bool done) {
-  log::info("replication",
+  log::info("replication", "{}",
             done ? "Failover complete" : "Failover failed: this server remains the master");
   if (done) {
     const MutexLock lock(mutex_);

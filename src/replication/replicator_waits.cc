@@ -160,15 +160,14 @@ void Replicator::tell_who_lags(uint64_t position) const {
     if (has(replica, position)) continue;
     lagging++;
     if (!replica.has_keys()) {
-      log::warning("replication", "Lagging replica %s:%d has not finished its sync",
-                   printable(replica.address).c_str(), replica.port);
+      log::warning("replication", "Lagging replica {}:{} has not finished its sync",
+                   printable(replica.address), replica.port);
       continue;
     }
-    log::warning("replication", "Lagging replica %s:%d has offset %lld of %lld",
-                 printable(replica.address).c_str(), replica.port,
-                 static_cast<long long>(replica.offset), static_cast<long long>(now.offset));
+    log::warning("replication", "Lagging replica {}:{} has offset {} of {}",
+                 printable(replica.address), replica.port, replica.offset, now.offset);
   }
-  log::info("replication", "%zu of %zu replicas are in sync", now.replicas.size() - lagging,
+  log::info("replication", "{} of {} replicas are in sync", now.replicas.size() - lagging,
             now.replicas.size());
 }
 

@@ -24,4 +24,10 @@ inline std::string encode_request(std::span<const Bytes> arguments) {
   return text;
 }
 
+inline std::string encode_request(std::span<const std::string> arguments) {
+  std::string text;
+  append_request(text, arguments);
+  return text;
+}
+
 }  // namespace cobnut

@@ -70,10 +70,9 @@ int load(lua_State* lua) {
 }
 
 int load_string(lua_State* lua) {
-  size_t size = 0;
-  const char* const text = luaL_checklstring(lua, 1, &size);
-  const char* const name = luaL_optstring(lua, 2, text);
-  return compiled_or_error(lua, compile_text(lua, {text, size}, name));
+  const Bytes text = checked_text_at(lua, 1);
+  const char* const name = luaL_optstring(lua, 2, text.data());
+  return compiled_or_error(lua, compile_text(lua, text, name));
 }
 
 // ---- others
@@ -157,13 +156,8 @@ void replace_base_functions(lua_State* lua) {
 
 void replace_math_functions(lua_State* lua) {
   new (lua_newuserdata(lua, sizeof(uint64_t))) uint64_t(fast_random() & 0xffff'ffff'ffff);
-  for (const luaL_Reg& function :
-       {luaL_Reg{"random", math_random}, luaL_Reg{"randomseed", math_randomseed}}) {
-    lua_pushvalue(lua, -1);
-    lua_pushcclosure(lua, function.func, 1);
-    lua_setfield(lua, -3, function.name);
-  }
-  lua_pop(lua, 1);
+  const luaL_Reg functions[] = {{"random", math_random}, {"randomseed", math_randomseed}};
+  set_closures(lua, functions);
 }
 
 }  // namespace cobnut

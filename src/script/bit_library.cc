@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
+#include <functional>
 
 #include "script/libraries.h"
 
@@ -23,23 +24,17 @@ int push_bits(lua_State* lua, uint32_t bits) {
 }
 
 template <typename Join>
-int join_all(lua_State* lua, Join join) {
+int join_all(lua_State* lua) {
   uint32_t bits = bits_at(lua, 1);
-  for (int i = lua_gettop(lua); i > 1; i--) bits = join(bits, bits_at(lua, i));
+  for (int i = lua_gettop(lua); i > 1; i--) bits = Join()(bits, bits_at(lua, i));
   return push_bits(lua, bits);
 }
 
 int tobit(lua_State* lua) { return push_bits(lua, bits_at(lua, 1)); }
 int bnot(lua_State* lua) { return push_bits(lua, ~bits_at(lua, 1)); }
-int band(lua_State* lua) {
-  return join_all(lua, [](uint32_t a, uint32_t b) { return a & b; });
-}
-int bor(lua_State* lua) {
-  return join_all(lua, [](uint32_t a, uint32_t b) { return a | b; });
-}
-int bxor(lua_State* lua) {
-  return join_all(lua, [](uint32_t a, uint32_t b) { return a ^ b; });
-}
+int band(lua_State* lua) { return join_all<std::bit_and<>>(lua); }
+int bor(lua_State* lua) { return join_all<std::bit_or<>>(lua); }
+int bxor(lua_State* lua) { return join_all<std::bit_xor<>>(lua); }
 
 int places(lua_State* lua) { return static_cast<int>(bits_at(lua, 2) & 31); }
 int lshift(lua_State* lua) { return push_bits(lua, bits_at(lua, 1) << places(lua)); }

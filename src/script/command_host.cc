@@ -68,8 +68,8 @@ bool CommandHost::is_killed() {
     running_.is_busy = true;
     cx_.server.slow_scripts.begin(is_function());
     cx_.server.refuse_queued();
-    log::warning("script", "slow script detected: still in execution after %lld ms name=%s",
-                 static_cast<long long>(now_ms - running_.began_ms), running_.name.c_str());
+    log::warning("script", "slow script detected: still in execution after {} ms name={}",
+                 now_ms - running_.began_ms, running_.name);
   }
   if (Fiber::is_current() && now_ms - served_ms_ >= kServeEveryMs) {
     Fiber::yield();

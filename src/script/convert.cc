@@ -12,13 +12,10 @@ namespace {
 constexpr int kStackNeeded = 8;  // by one level of a value
 static_assert(kStackNeeded <= LUA_MINSTACK);
 
-void push_text(lua_State* lua, Bytes text) { lua_pushlstring(lua, text.data(), text.size()); }
-
 // {name = text}
 void push_single(lua_State* lua, const char* name, Bytes text) {
   lua_createtable(lua, 0, 1);
-  push_text(lua, text);
-  lua_setfield(lua, -2, name);
+  set_text(lua, name, text);
 }
 
 // Reads one reply after another from bytes that this server has written.
@@ -116,10 +113,8 @@ class ReplyReader {
     const Bytes text = take(size);  // "txt:..."
     lua_createtable(lua_, 0, 1);
     lua_createtable(lua_, 0, 2);
-    push_text(lua_, text.substr(4));
-    lua_setfield(lua_, -2, "string");
-    push_text(lua_, text.substr(0, 3));
-    lua_setfield(lua_, -2, "format");
+    set_text(lua_, "string", text.substr(4));
+    set_text(lua_, "format", text.substr(0, 3));
     lua_setfield(lua_, -2, "verbatim_string");
   }
 

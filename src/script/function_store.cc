@@ -9,12 +9,6 @@
 namespace cobnut {
 namespace {
 
-bool name_is_valid(Bytes name) {
-  return !name.empty() && std::ranges::all_of(name, [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-  });
-}
-
 size_t stored_library_bytes(const Library& library) {
   size_t bytes = stored_code_bytes(library.code);
   for (const LuaFunction& function : library.functions)
@@ -23,6 +17,12 @@ size_t stored_library_bytes(const Library& library) {
 }
 
 }  // namespace
+
+bool is_function_or_library_name(Bytes name) {
+  return !name.empty() && std::ranges::all_of(name, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
+  });
+}
 
 Result<Library> make_library(Bytes code) {
   const size_t end = code.find('\n');
@@ -40,7 +40,7 @@ Result<Library> make_library(Bytes code) {
     library.name = word.substr(5);
   }
   if (!named) return Error{"ERR Library name was not given"};
-  if (!name_is_valid(library.name)) {
+  if (!is_function_or_library_name(library.name)) {
     return Error{
         "ERR Library names can only contain letters, numbers, or underscores(_) and must be at "
         "least one character long"};

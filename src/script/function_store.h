@@ -34,6 +34,7 @@ struct Library {
 
 // Sets the flag of this name. False: there is none.
 bool set_script_flag(ScriptFlags* flags, Bytes name);
+bool is_function_or_library_name(Bytes name);
 // Reads "#!lua name=mylib": a library without its functions.
 Result<Library> make_library(Bytes code);
 

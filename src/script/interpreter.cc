@@ -49,7 +49,7 @@ void push_kept(lua_State* lua, int number) { lua_rawgeti(lua, LUA_REGISTRYINDEX,
 // Stores `texts` as the elements of the table on top of the stack.
 void set_elements(lua_State* lua, std::span<const Bytes> texts) {
   for (size_t i = 0; i < texts.size(); i++) {
-    lua_pushlstring(lua, texts[i].data(), texts[i].size());
+    push_text(lua, texts[i]);
     lua_rawseti(lua, -2, static_cast<int>(i + 1));
   }
 }
@@ -70,8 +70,8 @@ Bytes push_text_field(lua_State* lua, int index, const char* name) {
 
 int panic(lua_State* lua) {
   const char* const text = lua_tostring(lua, -1);
-  log::warning("script", "Lua error outside of a protected call: %s",
-               text != nullptr ? log::user_data(text, SIZE_MAX).c_str() : "no text");
+  log::warning("script", "Lua error outside of a protected call: {}",
+               text != nullptr ? log::user_data(text, SIZE_MAX) : "no text");
   abort();
 }
 
@@ -228,8 +228,7 @@ void Interpreter::look(lua_State* lua) {
 // The script may catch the error, so it gets another one at each line.
 void Interpreter::stop_at_next_line(lua_State* lua, Bytes error) {
   lua_sethook(lua, on_count, LUA_MASKLINE | LUA_MASKCOUNT, 1);
-  push_error(lua, error);
-  lua_error(lua);
+  raise_error(lua, error);
 }
 
 void Interpreter::begin(ScriptHost& host) {
@@ -366,9 +365,9 @@ void Interpreter::set_arg_array(ArgArray& array, std::span<const Bytes> texts) {
 
 void Interpreter::run(const Script& script, std::span<const Bytes> keys,
                       std::span<const Bytes> arguments, ScriptHost& host, Reply& reply) {
-  Run run{.name = script.sha, .host = host, .reply = reply};
+  Run run{.name = script.sha, .reply = reply};
   const Status status = protect([&] {
-    begin(run.host);
+    begin(host);
     push_kept(lua_, refs_.traceback);
     push_script(script);
     set_arg_array(keys_, keys);
@@ -414,11 +413,11 @@ void Interpreter::collect_all_garbage() {
 
 void Interpreter::run_function(const LuaFunction& function, std::span<const Bytes> keys,
                                std::span<const Bytes> arguments, ScriptHost& host, Reply& reply) {
-  Run run{.name = function.name, .host = host, .reply = reply};
+  Run run{.name = function.name, .reply = reply};
   running_function_ = true;
   give_up_arg_arrays();
   const Status status = protect([&] {
-    begin(run.host);
+    begin(host);
     push_kept(lua_, refs_.traceback);
     push_kept(lua_, refs_.callbacks);
     lua_getfield(lua_, -1, function.name.c_str());

@@ -81,7 +81,6 @@ class Interpreter {
   // A run of a script or a function, as its errors name it.
   struct Run {
     const std::string& name;
-    ScriptHost& host;
     Reply& reply;
     bool answers = false;  // the reply is being written
   };

@@ -58,7 +58,7 @@ int error_reply(lua_State* lua) {
   // A text of one word has no code.
   const bool has_code = text.find(' ') != Bytes::npos;
   lua_pushliteral(lua, "ERR ");
-  lua_pushlstring(lua, text.data(), text.size());
+  push_text(lua, text);
   if (!has_code) lua_concat(lua, 2);
   push_error(lua, text_at(lua, -1));
   return 1;
@@ -87,12 +87,9 @@ int set_repl(lua_State* lua) {
   return 0;
 }
 
-int say_true(lua_State* lua) {
-  lua_pushboolean(lua, 1);
-  return 1;
-}
-int say_false(lua_State* lua) {
-  lua_pushboolean(lua, 0);
+template <bool kAnswer>
+int say(lua_State* lua) {
+  lua_pushboolean(lua, kAnswer);
   return 1;
 }
 
@@ -108,15 +105,14 @@ void add_versions_and_levels(lua_State* lua) {
   set_number(lua, "LOG_NOTICE", 2);
   set_number(lua, "LOG_WARNING", 3);
   set_number(lua, "REDIS_VERSION_NUM", version_number(redis_version()).value_or(0));
-  lua_pushstring(lua, redis_version().c_str());
-  lua_setfield(lua, -2, "REDIS_VERSION");
+  set_text(lua, "REDIS_VERSION", redis_version());
 }
 
 void add_redis_functions(lua_State* lua) {
   const luaL_Reg functions[] = {
-      {"sha1hex", sha1hex},   {"error_reply", error_reply},     {"status_reply", status_reply},
-      {"set_repl", set_repl}, {"replicate_commands", say_true}, {"breakpoint", say_false},
-      {"debug", say_false}};
+      {"sha1hex", sha1hex},   {"error_reply", error_reply},      {"status_reply", status_reply},
+      {"set_repl", set_repl}, {"replicate_commands", say<true>}, {"breakpoint", say<false>},
+      {"debug", say<false>}};
   set_functions(lua, functions);
   add_versions_and_levels(lua);
   set_number(lua, "REPL_NONE", 0);
@@ -201,8 +197,8 @@ int Interpreter::log(lua_State* lua) {
     lua_pushvalue(lua, i);
     lua_concat(lua, 3);
   }
-  constexpr decltype(&log::info) kWrite[] = {log::debug, log::verbose, log::info, log::warning};
-  kWrite[static_cast<int>(level)]("script", "%s", lua_tostring(lua, -1));
+  const Bytes message = Bytes(lua_tostring(lua, -1)).substr(0, log::kFormattedBytesMax);
+  log::at_level(static_cast<log::Level>(static_cast<int>(level)), "script", "{}", message);
   return 0;
 }
 

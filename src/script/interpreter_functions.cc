@@ -1,7 +1,4 @@
 // Libraries of functions: their code runs once, and registers them.
-#include <algorithm>
-#include <cctype>
-
 #include "base/clock.h"
 #include "base/text.h"
 #include "script/convert.h"
@@ -59,10 +56,7 @@ const char* read_named(lua_State* lua, LuaFunction* function) {
 
 // Adds the function's name to the library's `names`. Returns what is wrong with it instead.
 const char* add_function_name(std::set<std::string>& names, const LuaFunction& function) {
-  const bool valid = !function.name.empty() && std::ranges::all_of(function.name, [](char c) {
-    return isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
-  });
-  if (!valid)
+  if (!is_function_or_library_name(function.name))
     return "ERR Function names can only contain letters, numbers, or underscores(_) and must be at "
            "least one character long";
   const bool is_new = names.insert(to_lower(function.name)).second;
@@ -123,10 +117,9 @@ void Interpreter::unload_library(const Library& library) {
 // register_function(name, callback), or one table with named fields.
 int Interpreter::register_function(lua_State* lua) {
   Interpreter& self = of(lua);
-  if (self.loading_ == nullptr) {
-    push_error(lua, "ERR server.register_function can only be called on FUNCTION LOAD command");
-    return lua_error(lua);
-  }
+  if (self.loading_ == nullptr)
+    return raise_error(lua,
+                       "ERR server.register_function can only be called on FUNCTION LOAD command");
   // A member, because an error jumps over the end of this function and would leak a local one.
   LuaFunction& function = self.registering_ = {};
   const char* wrong = nullptr;
@@ -144,15 +137,12 @@ int Interpreter::register_function(lua_State* lua) {
     function.name = text_at(lua, 1);
   }
   if (wrong == nullptr) wrong = add_function_name(self.registered_, function);
-  if (wrong == nullptr) {
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, self.refs_.callbacks);
-    lua_pushvalue(lua, -2);
-    lua_setfield(lua, -2, function.name.c_str());
-    self.loading_->functions.push_back(std::move(function));
-    return 0;
-  }
-  push_error(lua, wrong);
-  return lua_error(lua);
+  if (wrong != nullptr) return raise_error(lua, wrong);
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, self.refs_.callbacks);
+  lua_pushvalue(lua, -2);
+  lua_setfield(lua, -2, function.name.c_str());
+  self.loading_->functions.push_back(std::move(function));
+  return 0;
 }
 
 }  // namespace cobnut

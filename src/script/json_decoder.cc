@@ -1,6 +1,8 @@
 // cjson.decode: the text is untrusted. Its last byte has a zero byte after it, as all texts of Lua.
 #include <strings.h>
 
+#include <array>
+#include <charconv>
 #include <cstdlib>
 #include <cstring>
 
@@ -33,45 +35,23 @@ constexpr const char* kNames[] = {"T_OBJ_BEGIN", "T_OBJ_END", "T_ARR_BEGIN", "T_
 
 // Four digits; -1: they are none.
 int hex_number(const char* digits) {
-  int number = 0;
-  for (int i = 0; i < 4; i++) {
-    const char lower = static_cast<char>(digits[i] | 0x20);
-    if (digits[i] >= '0' && digits[i] <= '9')
-      number = number * 16 + digits[i] - '0';
-    else if (lower >= 'a' && lower <= 'f')
-      number = number * 16 + lower - 'a' + 10;
-    else
-      return -1;
-  }
-  return number;
+  uint16_t number = 0;
+  const char* const end = std::from_chars(digits, digits + strnlen(digits, 4), number, 16).ptr;
+  return end - digits == 4 ? number : -1;
 }
 
-char meaning_of_escape(char letter) {
-  switch (letter) {
-    case '"':
-    case '\\':
-    case '/':
-      return letter;
-    case 'b':
-      return '\b';
-    case 't':
-      return '\t';
-    case 'n':
-      return '\n';
-    case 'f':
-      return '\f';
-    case 'r':
-      return '\r';
-    default:
-      return '\0';
-  }
-}
+// The byte that a letter after a backslash stands for; 0: none.
+constexpr auto kUnescaped = [] {
+  std::array<char, 256> bytes{};
+  for (const auto& [byte, letter] : kJsonEscapes) bytes[letter] = static_cast<char>(byte);
+  return bytes;
+}();
 
 class Decoder {
  public:
   // Takes one place of the stack.
-  Decoder(lua_State* lua, const JsonSettings& settings, const char* text, size_t size)
-      : lua_(lua), settings_(settings), text_(text), size_(size), at_(text), interrupt_(lua) {
+  Decoder(lua_State* lua, const JsonSettings& settings, Bytes text)
+      : lua_(lua), settings_(settings), text_(text), at_(text.data()), interrupt_(lua) {
     lua_pushnil(lua);
     scratch_place_ = lua_gettop(lua);
   }
@@ -91,7 +71,7 @@ class Decoder {
   }
   void fail(const char* error) {
     token_ = Token::kError;
-    place_ = at_ - text_;
+    place_ = at_ - text_.data();
     error_ = error;
   }
   void take(Token token, size_t bytes) {
@@ -103,7 +83,7 @@ class Decoder {
   void next() {
     interrupt_.count_steps();
     while (*at_ == ' ' || *at_ == '\t' || *at_ == '\n' || *at_ == '\r') at_++;
-    place_ = at_ - text_;
+    place_ = at_ - text_.data();
     switch (*at_) {
       case '{':
         return take(Token::kObjectBegin, 1);
@@ -183,7 +163,7 @@ class Decoder {
   void read_escaped_text(const char* begin) {
     // One piece for all texts: none becomes longer by being read.
     if (scratch_ == nullptr) {
-      scratch_ = static_cast<char*>(lua_newuserdata(lua_, size_));
+      scratch_ = static_cast<char*>(lua_newuserdata(lua_, text_.size()));
       lua_replace(lua_, scratch_place_);
     }
     const auto plain = static_cast<size_t>(at_ - begin);
@@ -201,7 +181,7 @@ class Decoder {
         to = put_utf8(to, point);
         continue;
       }
-      *to = meaning_of_escape(at_[1]);
+      *to = kUnescaped[static_cast<uint8_t>(at_[1])];
       if (*to++ == '\0') return fail("invalid escape code");
       at_ += 2;
     }
@@ -249,7 +229,7 @@ class Decoder {
     depth_++;
     if (depth_ > settings_.decode_depth_max || lua_checkstack(lua_, 4) == 0)
       luaL_error(lua_, "Found too many nested data structures (%d) at character %d", depth_,
-                 static_cast<int>(at_ - text_));
+                 static_cast<int>(at_ - text_.data()));
     lua_newtable(lua_);
     next();
   }
@@ -287,8 +267,7 @@ class Decoder {
 
   lua_State* lua_;
   const JsonSettings& settings_;
-  const char* text_;
-  size_t size_;
+  Bytes text_;
   const char* at_;
   InterruptCheck interrupt_;
   char* scratch_ = nullptr;
@@ -308,11 +287,10 @@ class Decoder {
 
 int json_decode(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
-  size_t size = 0;
-  const char* const text = luaL_checklstring(lua, 1, &size);
-  if (size >= 2 && (text[0] == '\0' || text[1] == '\0'))
+  const Bytes text = checked_text_at(lua, 1);
+  if (text.size() >= 2 && (text[0] == '\0' || text[1] == '\0'))
     return luaL_error(lua, "JSON parser does not support UTF-16 or UTF-32");
-  Decoder(lua, json_settings(lua), text, size).push_all();
+  Decoder(lua, json_settings(lua), text).push_all();
   return 1;
 }
 

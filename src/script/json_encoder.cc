@@ -1,7 +1,7 @@
 // cjson.encode
+#include <array>
 #include <cmath>
 #include <cstdio>
-#include <utility>
 
 #include "base/numbers.h"
 #include "script/interrupt_check.h"
@@ -12,18 +12,13 @@ namespace cobnut {
 namespace {
 
 // The letter after the backslash; 'u': the number of the byte follows; 0: the byte stays.
-struct Escapes {
-  char letters[256] = {};
-  constexpr Escapes() {
-    for (int i = 0; i < ' '; i++) letters[i] = 'u';
-    letters[127] = 'u';
-    constexpr std::pair<unsigned char, char> kLetters[] = {{'"', '"'},  {'\\', '\\'}, {'/', '/'},
-                                                           {'\b', 'b'}, {'\t', 't'},  {'\n', 'n'},
-                                                           {'\f', 'f'}, {'\r', 'r'}};
-    for (const auto& [byte, letter] : kLetters) letters[byte] = letter;
-  }
-};
-constexpr Escapes kEscapes;
+constexpr auto kEscapeLetters = [] {
+  std::array<char, 256> letters{};
+  for (size_t i = 0; i < ' '; i++) letters[i] = 'u';
+  letters[127] = 'u';
+  for (const auto& [byte, letter] : kJsonEscapes) letters[byte] = static_cast<char>(letter);
+  return letters;
+}();
 
 class Encoder {
  public:
@@ -66,15 +61,15 @@ class Encoder {
     interrupt_.count_steps(size / 16);
     text_.add_byte('"');
     for (const char* plain = at;; plain = at) {
-      while (at < end && kEscapes.letters[static_cast<unsigned char>(*at)] == 0) at++;
+      while (at < end && kEscapeLetters[static_cast<unsigned char>(*at)] == 0) at++;
       text_.add(plain, static_cast<size_t>(at - plain));
       if (at == end) break;
       const auto byte = static_cast<unsigned char>(*at++);
       char escape[8];
       const int written =
-          kEscapes.letters[byte] == 'u'
+          kEscapeLetters[byte] == 'u'
               ? snprintf(escape, sizeof escape, "\\u%04x", static_cast<unsigned>(byte))
-              : snprintf(escape, sizeof escape, "\\%c", kEscapes.letters[byte]);
+              : snprintf(escape, sizeof escape, "\\%c", kEscapeLetters[byte]);
       text_.add(escape, static_cast<size_t>(written));
     }
     text_.add_byte('"');

@@ -50,54 +50,38 @@ int encode_sparse_array(lua_State* lua) {
   configure_number(lua, 3, &settings.sparse_safe, 0, INT_MAX);
   return 3;
 }
-int encode_max_depth(lua_State* lua) {
-  return configure_number(lua, 1, &settings_for(lua, 1).encode_depth_max, 1, INT_MAX);
+template <int JsonSettings::*kSetting, int kMost>
+int number_setting(lua_State* lua) {
+  return configure_number(lua, 1, &(settings_for(lua, 1).*kSetting), 1, kMost);
 }
-int decode_max_depth(lua_State* lua) {
-  return configure_number(lua, 1, &settings_for(lua, 1).decode_depth_max, 1, INT_MAX);
-}
-int encode_number_precision(lua_State* lua) {
-  return configure_number(lua, 1, &settings_for(lua, 1).precision, 1, 14);
-}
-// Changes nothing but the answer: buffers are garbage of Lua here, which is cheap.
-int encode_keep_buffer(lua_State* lua) {
-  return set_choice(lua, 1, &settings_for(lua, 1).keeps_buffer);
-}
-int encode_invalid_numbers(lua_State* lua) {
-  return set_choice(lua, 1, &settings_for(lua, 1).encode_invalid_numbers, kInvalidNumbers);
-}
-int decode_invalid_numbers(lua_State* lua) {
-  return set_choice(lua, 1, &settings_for(lua, 1).decode_invalid_numbers);
+template <int JsonSettings::*kSetting, const char* const* kChoices = kSwitch>
+int choice_setting(lua_State* lua) {
+  return set_choice(lua, 1, &(settings_for(lua, 1).*kSetting), kChoices);
 }
 
 }  // namespace
 
 int open_json(lua_State* lua) {
-  const luaL_Reg functions[] = {{"encode", json_encode},
-                                {"decode", json_decode},
-                                {"encode_sparse_array", encode_sparse_array},
-                                {"encode_max_depth", encode_max_depth},
-                                {"decode_max_depth", decode_max_depth},
-                                {"encode_number_precision", encode_number_precision},
-                                {"encode_keep_buffer", encode_keep_buffer},
-                                {"encode_invalid_numbers", encode_invalid_numbers},
-                                {"decode_invalid_numbers", decode_invalid_numbers},
-                                {"new", open_json}};
+  const luaL_Reg functions[] = {
+      {"encode", json_encode},
+      {"decode", json_decode},
+      {"encode_sparse_array", encode_sparse_array},
+      {"encode_max_depth", number_setting<&JsonSettings::encode_depth_max, INT_MAX>},
+      {"decode_max_depth", number_setting<&JsonSettings::decode_depth_max, INT_MAX>},
+      {"encode_number_precision", number_setting<&JsonSettings::precision, 14>},
+      // It changes nothing but the answer: buffers are garbage of Lua here, which is cheap.
+      {"encode_keep_buffer", choice_setting<&JsonSettings::keeps_buffer>},
+      {"encode_invalid_numbers",
+       choice_setting<&JsonSettings::encode_invalid_numbers, kInvalidNumbers>},
+      {"decode_invalid_numbers", choice_setting<&JsonSettings::decode_invalid_numbers>},
+      {"new", open_json}};
   lua_newtable(lua);
-  const int library = lua_gettop(lua);
   new (lua_newuserdata(lua, sizeof(JsonSettings))) JsonSettings();
-  for (const luaL_Reg& function : functions) {
-    lua_pushvalue(lua, library + 1);
-    lua_pushcclosure(lua, function.func, 1);
-    lua_setfield(lua, library, function.name);
-  }
-  lua_pop(lua, 1);
+  set_closures(lua, functions);
   lua_pushlightuserdata(lua, nullptr);
-  lua_setfield(lua, library, "null");
-  lua_pushliteral(lua, "cjson");
-  lua_setfield(lua, library, "_NAME");
-  lua_pushliteral(lua, "2.1.0");
-  lua_setfield(lua, library, "_VERSION");
+  lua_setfield(lua, -2, "null");
+  set_text(lua, "_NAME", "cjson");
+  set_text(lua, "_VERSION", "2.1.0");
   return 1;
 }
 

@@ -10,6 +10,10 @@
 
 namespace cobnut {
 
+// Pairs of a byte, and the letter that stands for it after a backslash.
+constexpr unsigned char kJsonEscapes[][2] = {{'"', '"'},  {'\\', '\\'}, {'/', '/'},  {'\b', 'b'},
+                                             {'\t', 't'}, {'\n', 'n'},  {'\f', 'f'}, {'\r', 'r'}};
+
 struct JsonSettings {
   enum InvalidNumbers { kRefused, kAllowed, kNull };
 

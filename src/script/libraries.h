@@ -17,6 +17,16 @@ inline void set_functions(lua_State* lua, std::span<const luaL_Reg> functions) {
   }
 }
 
+// The same with a common upvalue. It pops that, and the table is below it.
+inline void set_closures(lua_State* lua, std::span<const luaL_Reg> functions) {
+  for (const luaL_Reg& function : functions) {
+    lua_pushvalue(lua, -1);
+    lua_pushcclosure(lua, function.func, 1);
+    lua_setfield(lua, -3, function.name);
+  }
+  lua_pop(lua, 1);
+}
+
 // The functions of each library, as a table on the stack.
 int open_bit(lua_State* lua);
 int open_json(lua_State* lua);

@@ -20,15 +20,13 @@ class LuaBuffer {
         place_(lua_gettop(lua)) {}
 
   void add(const char* bytes, size_t size) {
-    if (size > capacity_ - size_) grow(size);
-    if (size > 0) memcpy(data_ + size_, bytes, size);
-    size_ += size;
+    if (size > 0) memcpy(reserve(size), bytes, size);
+    commit(size);
   }
   void add_byte(unsigned byte) {
     const auto c = static_cast<char>(byte);
     add(&c, 1);
   }
-  size_t size() const { return size_; }
   // At least `size` writable bytes; commit() takes the first of them.
   char* reserve(size_t size) {
     if (size > capacity_ - size_) grow(size);

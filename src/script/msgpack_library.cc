@@ -4,7 +4,6 @@
 #include <bit>
 #include <cmath>
 #include <cstdint>
-#include <utility>
 
 #include "script/interrupt_check.h"
 #include "script/libraries.h"
@@ -81,10 +80,9 @@ void add_value(lua_State* lua, LuaBuffer& to, InterruptCheck& interrupt, int dep
   interrupt.count_steps();
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING: {
-      size_t size = 0;
-      const char* text = lua_tolstring(lua, -1, &size);
-      add_length(to, kText, size);
-      to.add(text, size);
+      const Bytes text = text_at(lua, -1);
+      add_length(to, kText, text.size());
+      to.add(text.data(), text.size());
       break;
     }
     case LUA_TBOOLEAN:
@@ -138,11 +136,10 @@ int msgpack_pack(lua_State* lua) {
 
 class Unpacker {
  public:
-  Unpacker(lua_State* lua, const char* data, size_t size, size_t at)
-      : lua_(lua), data_(data), size_(size), at_(at) {}
+  Unpacker(lua_State* lua, Bytes data, size_t at) : lua_(lua), data_(data), at_(at) {}
 
   size_t at() const { return at_; }
-  bool done() const { return at_ >= size_; }
+  bool done() const { return at_ >= data_.size(); }
 
   void push(int depth = 0) {
     if (depth > kReadDepthMax) luaL_error(lua_, "MessagePack data is nested too deeply.");
@@ -194,7 +191,7 @@ class Unpacker {
 
  private:
   void need(uint64_t bytes) {
-    if (bytes > size_ - at_) luaL_error(lua_, "Missing bytes in input.");
+    if (bytes > data_.size() - at_) luaL_error(lua_, "Missing bytes in input.");
   }
   uint64_t number(int bytes) {  // big endian
     need(static_cast<uint64_t>(bytes));
@@ -209,7 +206,7 @@ class Unpacker {
   }
   void push_text(uint64_t size) {
     need(size);
-    lua_pushlstring(lua_, data_ + at_, size);
+    lua_pushlstring(lua_, data_.data() + at_, size);
     at_ += size;
   }
   void push_array(uint64_t size, int depth) {
@@ -232,23 +229,21 @@ class Unpacker {
   }
 
   lua_State* lua_;
-  const char* data_;
-  size_t size_;
+  Bytes data_;
   size_t at_;
 };
 
 // At most `limit` values from `at` on; 0: all. Returns the place after them, -1 at the end, if
 // there was a limit.
 int unpack_from(lua_State* lua, int limit, double at) {
-  size_t size = 0;
-  const char* data = luaL_checklstring(lua, 1, &size);
+  const Bytes data = checked_text_at(lua, 1);
   if (std::isnan(at) || at < 0 || limit < 0)
     return luaL_error(lua, "Invalid request to unpack with offset of %f and limit of %d.", at,
                       limit);
-  if (at > static_cast<double>(size))
+  if (at > static_cast<double>(data.size()))
     return luaL_error(lua, "Start offset %f greater than input length %d.", at,
-                      static_cast<int>(size));
-  Unpacker unpacker(lua, data, size, static_cast<size_t>(at));
+                      static_cast<int>(data.size()));
+  Unpacker unpacker(lua, data, static_cast<size_t>(at));
   const bool all = limit == 0;
   if (!all) lua_pushnil(lua);  // the place
   const int place = lua_gettop(lua);
@@ -275,14 +270,9 @@ int open_msgpack(lua_State* lua) {
                                 {"unpack_limit", unpack_limit}};
   lua_createtable(lua, 0, 7);
   set_functions(lua, functions);
-  const std::pair<const char*, const char*> texts[] = {
-      {"_NAME", "cmsgpack"},
-      {"_VERSION", "lua-cmsgpack 0.4.0"},  // whose answers these functions give
-      {"_DESCRIPTION", "MessagePack C implementation for Lua"}};
-  for (const auto& [name, text] : texts) {
-    lua_pushstring(lua, text);
-    lua_setfield(lua, -2, name);
-  }
+  set_text(lua, "_NAME", "cmsgpack");
+  set_text(lua, "_VERSION", "lua-cmsgpack 0.4.0");  // whose answers these functions give
+  set_text(lua, "_DESCRIPTION", "MessagePack C implementation for Lua");
   return 1;
 }
 

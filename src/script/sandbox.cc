@@ -241,8 +241,7 @@ void protect_table(lua_State* lua) {
 void open_sandbox(lua_State* lua, void (*add)(lua_State*)) {
   lua_newtable(lua);
   lua_newtable(lua);
-  lua_pushstring(lua, "k");
-  lua_setfield(lua, -2, "__mode");
+  set_text(lua, "__mode", "k");
   lua_setmetatable(lua, -2);
   set_registry(lua, &kProtectedTables);
 

@@ -136,16 +136,19 @@ thread_local ThreadCache<Script> called_scripts;     // by SHA-1, as clients spe
 thread_local ThreadCache<Script> evaluated_scripts;  // by text, which spares EVAL the SHA-1
 thread_local ThreadCache<LuaFunction> called_functions;
 
+// The interpreters of all threads.
+Mutex pooled_mutex;
+std::set<const Interpreter*> pooled_interpreters GUARDED_BY(pooled_mutex);
+
 void log_proof(const KeyProof& proof, const std::string& sha) {
   if (!proof.is_proven()) {
-    log::debug("script", "not proven to use only its KEYS: %.*s sha=%s line=%d",
-               static_cast<int>(proof.obstacle.size()), proof.obstacle.data(), sha.c_str(),
+    log::debug("script", "not proven to use only its KEYS: {} sha={} line={}", proof.obstacle, sha,
                proof.line);
   }
   std::set<std::string> texts;  // conditions that differ only in the number of values read alike
   for (const ProofCondition& condition : proof.conditions) texts.insert(condition.text());
   for (const std::string& text : texts)
-    log::debug("script", "proven to use only its KEYS if %s sha=%s", text.c_str(), sha.c_str());
+    log::debug("script", "proven to use only its KEYS if {} sha={}", text, sha);
 }
 
 }  // namespace
@@ -164,25 +167,15 @@ std::shared_ptr<const LuaFunction> function_to_call(Bytes name) {
 
 thread_local std::vector<std::unique_ptr<InterpreterLease::Pooled>> InterpreterLease::idle_;
 
-struct InterpreterLease::All {
-  Mutex mutex;
-  std::set<const Pooled*> kept GUARDED_BY(mutex);
-};
-
-InterpreterLease::All& InterpreterLease::all() {
-  static All all;
-  return all;
-}
-
 InterpreterLease::Pooled::Pooled() {
   exchange_libraries(function_store().all());
-  const MutexLock guard(all().mutex);
-  all().kept.insert(this);
+  const MutexLock guard(pooled_mutex);
+  pooled_interpreters.insert(&interpreter);
 }
 
 InterpreterLease::Pooled::~Pooled() {
-  const MutexLock guard(all().mutex);
-  all().kept.erase(this);
+  const MutexLock guard(pooled_mutex);
+  pooled_interpreters.erase(&interpreter);
 }
 
 // All old libraries go first, since a function may have moved from one to another. The new ones
@@ -237,7 +230,7 @@ InterpreterLease::InterpreterLease() {
 
 InterpreterLease::~InterpreterLease() {
   if (pooled_->interpreter.is_full()) {
-    log::warning("script", "the variables of functions take %zu MB, so they are reset",
+    log::warning("script", "the variables of functions take {} MB, so they are reset",
                  pooled_->interpreter.memory_bytes() >> 20);
     return;
   }
@@ -301,9 +294,9 @@ Result<Library> open_library(Bytes code, bool is_stored) {
   if (!is_stored) return Error{loaded.error()};
   constexpr size_t kReasonShown = 512;
   log::warning("script",
-               "the stored library %s has no functions now, because it does not load: %s. The "
+               "the stored library {} has no functions now, because it does not load: {}. The "
                "server keeps its code",
-               library->name.c_str(), printable(loaded.error(), kReasonShown).c_str());
+               library->name, printable(loaded.error(), kReasonShown));
   library->functions.clear();
   return library;
 }
@@ -331,9 +324,8 @@ void trim_all_interpreters(const Server& server) {
 
 size_t interpreter_bytes() {
   size_t bytes = 0;
-  const MutexLock guard(InterpreterLease::all().mutex);
-  for (const InterpreterLease::Pooled* kept : InterpreterLease::all().kept)
-    bytes += kept->interpreter.memory_bytes();
+  const MutexLock guard(pooled_mutex);
+  for (const Interpreter* interpreter : pooled_interpreters) bytes += interpreter->memory_bytes();
   return bytes;
 }
 

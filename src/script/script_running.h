@@ -95,7 +95,6 @@ class InterpreterLease {
 
  private:
   friend void trim_interpreters();
-  friend size_t interpreter_bytes();
 
   struct Pooled {
     Pooled();
@@ -112,8 +111,6 @@ class InterpreterLease {
     FunctionStore::Libraries libraries;                  // those that it has loaded
     bool has_unloaded = false;  // the variables of a library await the collector
   };
-  struct All;  // the interpreters of all threads
-  static All& all();
   static thread_local std::vector<std::unique_ptr<Pooled>> idle_;
   std::unique_ptr<Pooled> pooled_;
 };

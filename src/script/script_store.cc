@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/format.h"
 #include "base/quoting.h"
 #include "base/sha1.h"
 #include "base/text.h"
@@ -32,14 +33,13 @@ bool set_script_flag(ScriptFlags* flags, Bytes name) {
 
 namespace {
 
-// "no-writes,allow-oom"; the name of one that is not known is returned.
-std::string read_flags(Bytes names, ScriptFlags* flags) {
+// Reads a list such as "no-writes,allow-oom". Returns the first name that is not known.
+std::optional<Bytes> read_flags(Bytes names, ScriptFlags* flags) {
   while (!names.empty()) {
-    const Bytes name = names.substr(0, names.find(','));
-    names.remove_prefix(std::min(name.size() + 1, names.size()));
-    if (!set_script_flag(flags, name)) return std::string(name);
+    const Bytes name = take_until(names, ',');
+    if (!set_script_flag(flags, name)) return name;
   }
-  return {};
+  return std::nullopt;
 }
 
 }  // namespace
@@ -58,8 +58,8 @@ Result<ScriptFlags> script_flags(Bytes text) {
   for (size_t i = 1; i < words->size(); i++) {
     const Bytes word = (*words)[i];
     if (!word.starts_with("flags=")) return Error{"ERR Unknown lua shebang option: " + (*words)[i]};
-    const std::string unknown = read_flags(word.substr(6), &flags);
-    if (!unknown.empty()) return Error{"ERR Unexpected flag in script shebang: " + unknown};
+    if (const std::optional<Bytes> unknown = read_flags(word.substr(6), &flags))
+      return Error{"ERR Unexpected flag in script shebang: " + std::string(*unknown)};
   }
   flags.declared = true;
   return flags;
@@ -78,8 +78,9 @@ Result<Script> make_script(Bytes text) {
 }
 
 Error too_much_code(Bytes what, size_t bytes_max) {
-  return {"OOM the code of " + std::string(what) + " may take " + std::to_string(bytes_max) +
-          " bytes, a share of maxmemory and of the memory beyond it"};
+  return {formatted(
+      "OOM the code of {} may take {} bytes, a share of maxmemory and of the memory beyond it",
+      what, bytes_max)};
 }
 
 std::shared_ptr<const Script> ScriptStore::find(Bytes sha) {

@@ -20,42 +20,31 @@ int byte_at(const char* at) { return static_cast<unsigned char>(*at); }
 // Whether the byte is of the class that a letter after % names; other signs name themselves.
 bool in_class(int byte, int name) {
   constexpr int kLowerCaseBit = 'a' - 'A';
-  bool is = false;
+  const bool wanted = (name & kLowerCaseBit) != 0;  // a capital names the complement
   switch (name | kLowerCaseBit) {
     case 'a':
-      is = isalpha(byte) != 0;
-      break;
+      return (isalpha(byte) != 0) == wanted;
     case 'c':
-      is = iscntrl(byte) != 0;
-      break;
+      return (iscntrl(byte) != 0) == wanted;
     case 'd':
-      is = isdigit(byte) != 0;
-      break;
+      return (isdigit(byte) != 0) == wanted;
     case 'l':
-      is = islower(byte) != 0;
-      break;
+      return (islower(byte) != 0) == wanted;
     case 'p':
-      is = ispunct(byte) != 0;
-      break;
+      return (ispunct(byte) != 0) == wanted;
     case 's':
-      is = isspace(byte) != 0;
-      break;
+      return (isspace(byte) != 0) == wanted;
     case 'u':
-      is = isupper(byte) != 0;
-      break;
+      return (isupper(byte) != 0) == wanted;
     case 'w':
-      is = isalnum(byte) != 0;
-      break;
+      return (isalnum(byte) != 0) == wanted;
     case 'x':
-      is = isxdigit(byte) != 0;
-      break;
+      return (isxdigit(byte) != 0) == wanted;
     case 'z':
-      is = byte == 0;
-      break;
+      return (byte == 0) == wanted;
     default:
       return name == byte;
   }
-  return (name & kLowerCaseBit) != 0 ? is : !is;
 }
 
 // [set], whose ] stands at `last`.

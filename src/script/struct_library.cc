@@ -140,13 +140,14 @@ uint64_t integer_to_pack(lua_State* lua, int index, bool* negative) {
   return fits ? static_cast<uint64_t>(static_cast<int64_t>(number)) : uint64_t{1} << 63;
 }
 
-void add_text(lua_State* lua, luaL_Buffer* to, const Field& field, int index) {
-  size_t size = 0;
-  const char* text = luaL_checklstring(lua, index, &size);
-  const size_t bytes = field.kind == 's' || field.bytes == 0 ? size : field.bytes;
-  luaL_argcheck(lua, size >= bytes, index, "string too short");
-  luaL_addlstring(to, text, bytes);
+// Returns how many bytes it has added.
+size_t add_text(lua_State* lua, luaL_Buffer* to, const Field& field, int index) {
+  const Bytes text = checked_text_at(lua, index);
+  const size_t bytes = field.bytes == 0 ? text.size() : field.bytes;
+  luaL_argcheck(lua, text.size() >= bytes, index, "string too short");
+  luaL_addlstring(to, text.data(), bytes);
   if (field.kind == 's') luaL_addchar(to, '\0');
+  return bytes + (field.kind == 's');
 }
 
 int struct_pack(lua_State* lua) {
@@ -170,16 +171,9 @@ int struct_pack(lua_State* lua) {
         add_raw_number<double>(&buffer, luaL_checknumber(lua, argument++), format.little());
         break;
       case 's':
-      case 'c': {
-        size_t size = 0;
-        luaL_checklstring(lua, argument, &size);
-        total += (field.kind == 's'  ? size + 1
-                  : field.bytes == 0 ? size
-                                     : field.bytes) -
-                 field.bytes;
-        add_text(lua, &buffer, field, argument++);
+      case 'c':
+        field.bytes = add_text(lua, &buffer, field, argument++);
         break;
-      }
       default: {
         const uint64_t value = integer_to_pack(lua, argument++, &negative);
         add_raw_integer(&buffer, value, negative, field.bytes, format.little());
@@ -209,9 +203,7 @@ void push_number(lua_State* lua, const char* from, bool little) {
   char text[sizeof(Number)];
   memcpy(text, from, sizeof text);
   if (!little) std::reverse(text, text + sizeof text);
-  Number number;
-  memcpy(&number, text, sizeof text);
-  lua_pushnumber(lua, static_cast<double>(number));
+  lua_pushnumber(lua, static_cast<double>(load_as<Number>(text)));
 }
 
 int struct_unpack(lua_State* lua) {
@@ -222,9 +214,6 @@ int struct_unpack(lua_State* lua) {
   luaL_argcheck(lua, first > 0, 3, "offset must be 1 or greater");
   auto at = static_cast<size_t>(first) - 1;
   const int arguments = lua_gettop(lua);
-  const auto need = [&](size_t bytes) {
-    if (at > size || bytes > size - at) luaL_argerror(lua, 2, "data string too short");
-  };
   for (Field field; format.next(&field);) {
     luaL_checkstack(lua, 3, "too many results");
     at += format.padding(field, at);
@@ -237,7 +226,7 @@ int struct_unpack(lua_State* lua) {
       field.bytes = static_cast<size_t>(length);
       lua_pop(lua, 1);
     }
-    need(field.bytes);
+    luaL_argcheck(lua, at <= size && field.bytes <= size - at, 2, "data string too short");
     switch (field.kind) {
       case 'x':
         break;

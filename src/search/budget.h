@@ -8,6 +8,7 @@
 // Owner: one thread. The class itself never yields and has no deadline.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -64,6 +65,44 @@ class Budget {
  private:
   size_t units_ = 0, bytes_ = 0, bytes_granted_ = SIZE_MAX;
   std::string error_;
+};
+
+// Memory that counts in a budget until the end of a scope. Owner: the budget's thread.
+class Reservation {
+ public:
+  explicit Reservation(Budget& budget) : budget_(budget) {}
+  Reservation(const Reservation&) = delete;
+  ~Reservation() { budget_.give_back(bytes_); }
+
+  bool take(size_t bytes) {
+    bytes_ += bytes;
+    return budget_.take(bytes);
+  }
+  // Doubles the capacity of a vector, and takes what that adds.
+  template <typename Vector>
+  bool grow(Vector& vector) {
+    const size_t more = std::max<size_t>(vector.capacity(), 16);
+    if (!take(more * sizeof(vector[0]))) return false;
+    vector.reserve(vector.capacity() + more);
+    return true;
+  }
+
+ private:
+  Budget& budget_;
+  size_t bytes_ = 0;
+};
+
+// For work that cannot yield. Steps limit it, and not the clock, so all nodes decide alike.
+class StepBudget final : public Budget {
+ public:
+  explicit StepBudget(size_t checkpoints_max) : checkpoints_left_(checkpoints_max) {}
+
+ private:
+  void checkpoint() override {
+    if (checkpoints_left_-- == 0) fail("ERR the work takes too many steps");
+  }
+
+  size_t checkpoints_left_;
 };
 
 }  // namespace cobnut::search

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "search/aggregate/aggregate_plan.h"
 #include "search/aggregate/pipeline_run.h"
 
 namespace cobnut::search_service {

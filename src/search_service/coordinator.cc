@@ -4,7 +4,6 @@
 #include <cctype>
 
 #include "executor/remove_key.h"
-#include "search/aggregate/aggregate_plan.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -25,8 +24,42 @@ bool may_mean(std::span<const Bytes> query, const search::Field& field) {
 }
 
 bool is_mirrored(const Server& server, const Key& key) {
-  const Store* const store = server.stores.of_key(0, key.bytes);
+  const Store* const store = server.maps.store_of_key(0, key.bytes);
   return store != nullptr && store->mirror != nullptr;
+}
+
+// A count walks over all keys in slices, and checks the fields of the covered ones. It builds no
+// segment, so it is faster than the backfill and also works at maxmemory.
+ShardCounts::Count count_documents_of_shard(SearchTask& task, const LiveIndex& index,
+                                            size_t shard) {
+  ShardCounts::Count count{.batch = index.queue.appended()};
+  KeyScan::Plan plan = covered_keys(index.definition());
+  plan.only_shard = shard;
+  plan.needs_value = [](const Entry&) { return false; };
+  task.for_each_key(std::move(plan), [&](const ScannedKey& at) {
+    if (at.entry.is_cold() ||
+        index.backfilled(stored_key(at)).kind == search::Document::Kind::kIndexed)
+      count.documents++;
+    return KeyScan::Next::kKey;
+  });
+  return count;
+}
+
+// Returns the number of documents that the index will have. It reads no cold value, so each covered
+// key in the tier counts. Returns nothing if the backfill has ended, or if the task has failed.
+std::optional<uint64_t> count_during_backfill(SearchTask& task, LiveIndex& index) {
+  uint64_t documents = 0;
+  for (size_t shard = 0; shard < task.server.shards.size(); shard++) {
+    if (!index.is_incomplete()) return std::nullopt;
+    std::optional<ShardCounts::Count> count = index.shard_counts.find(shard);
+    if (!count || index.has_changed_after(count->batch, shard)) {
+      count = count_documents_of_shard(task, index, shard);
+      if (!task.ok()) return std::nullopt;
+      index.shard_counts.remember(shard, *count);
+    }
+    documents += count->documents;
+  }
+  return documents;
 }
 
 }  // namespace

@@ -23,7 +23,6 @@ class Coordinator {
   virtual void pull_catalog() {}
   virtual bool may_be_behind() const { return false; }  // a query then pulls it too
   virtual void push_catalog() {}                        // after a command has changed it
-  virtual void require_synonyms() {}  // Fails if another node could not keep synonyms.
 
   virtual search::ResultRows find(const IndexPointer& index, const search::Selection& selection,
                                   RowAccess access);

@@ -8,6 +8,7 @@
 #include "executor/stores/query_gate.h"
 #include "search/schema/definition.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut::search_service {
 

@@ -96,9 +96,7 @@ size_t Cursors::count_of(Bytes index) const {
 }
 
 size_t Cursors::count_locked(Bytes index) const {
-  size_t count = 0;
-  for (const auto& [id, cursor] : cursors_) count += cursor.owner.index == index;
-  return count;
+  return std::ranges::count_if(cursors_, [&](auto& at) { return at.second.owner.index == index; });
 }
 
 Cursors::All::iterator Cursors::erase(All::iterator at) {

@@ -1,9 +1,5 @@
-// Counts the documents of an index in the keys themselves. FT.INFO needs that during a
-// backfill (X9).
-//
-// A count walks over all keys in slices, and checks the fields of the covered ones. It builds no
-// segment, so it is faster than the backfill and also works at maxmemory. Each shard's result is
-// remembered until a covered key of that shard changes. Any thread.
+// During a backfill, FT.INFO counts the documents of an index in the keys themselves (X9). Each
+// shard's result is remembered here until a covered key of that shard changes. Any thread.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +10,6 @@
 
 namespace cobnut::search_service {
 
-class LiveIndex;
-class SearchTask;
-
 class ShardCounts {
  public:
   struct Count {
@@ -24,17 +17,26 @@ class ShardCounts {
     uint64_t batch = 0;  // the last batch of the index's queue when the shard's walk began
   };
 
-  std::optional<Count> find(size_t shard) const;
-  void remember(size_t shard, Count count);
-  void clear();
+  std::optional<Count> find(size_t shard) const {
+    const MutexLock lock(mutex_);
+    return shard < by_shard_.size() ? by_shard_[shard] : std::nullopt;
+  }
+
+  void remember(size_t shard, Count count) {
+    const MutexLock lock(mutex_);
+    if (shard >= by_shard_.size()) by_shard_.resize(shard + 1);
+    by_shard_[shard] = count;
+  }
+
+  void clear() {
+    const MutexLock lock(mutex_);
+    by_shard_.clear();
+    by_shard_.shrink_to_fit();
+  }
 
  private:
   mutable Mutex mutex_;
   std::vector<std::optional<Count>> by_shard_ GUARDED_BY(mutex_);
 };
-
-// Returns the number of documents that the index will have. It reads no cold value, so each covered
-// key in the tier counts. Returns nothing if the backfill has ended, or if the task has failed.
-std::optional<uint64_t> count_during_backfill(SearchTask& task, LiveIndex& index);
 
 }  // namespace cobnut::search_service

@@ -117,10 +117,6 @@ Status IndexCatalog::put(const std::string& name, CatalogEntry entry) {
   if (text.size() > kEntryBytesMax)
     return Error{
         "ERR the definition of an index with its aliases and synonyms can have at most 1 MiB"};
-  if (!entry.synonyms.empty()) {
-    const Bytes refusal = server_.features.refusal(kSynonymsFeature);
-    if (!refusal.empty()) return Error{std::string(refusal)};
-  }
   if (entries_.size() >= kIndexesMax && !entries_.contains(name)) {
     const auto oldest = oldest_tombstone();
     // All nodes forget the same tombstones, so their digests stay equal.

@@ -1,7 +1,7 @@
 // The definitions of indexes, as the data hold them: one replica set record "index:NAME" for each
 // (X1). Its value is a RESP array of a version, the number of aliases, the aliases, and the
 // canonical arguments of FT.CREATE. In a cluster a drop leaves a tombstone, which has no arguments.
-// Synonyms follow as a second array, which releases before 0.6.0 pass over.
+// Synonyms follow as a second array.
 //
 // An IndexCatalog is a copy of those records. Any thread may make one. A change REQUIRES that all
 // shards have been held since it was made or refreshed, and takes effect with Indexes::follow().

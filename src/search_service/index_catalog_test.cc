@@ -64,7 +64,6 @@ TEST_CASE("catalog: a merge unites synonyms, but not those of an earlier index")
     CHECK_EQ(IndexCatalog(server).find("i")->version, 6);
     CHECK(IndexCatalog(server).find("i")->synonyms ==
           "*5\r\n$1\r\n4\r\n$1\r\ng\r\n$1\r\na\r\n$1\r\ng\r\n$1\r\nb\r\n");
-    CHECK_EQ(server.features.used(), kSynonymsFeature);
   } while (std::ranges::next_permutation(order).found);
   for (const Bytes bad : {"", "x\n", "1 g\n", "1 g b g a\n", "1 g a g a\n", "*3\r\n"})
     CHECK_FALSE(SynonymRecord::decode(bad).has_value());

@@ -11,7 +11,7 @@
 #include "search/explain/profiler.h"
 #include "search/match/listings.h"
 #include "search_service/covered_stores.h"
-#include "search_service/typed_tables.h"
+#include "server_state/stores.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -37,7 +37,7 @@ Timestamp timestamp_of_read(const SearchTask& task, std::span<Shard* const> shar
 }
 
 // In FT.HYBRID a tag only filters. No other command peeks at rows in the order of their scores, and
-// nothing else tells its requests apart when they come from a node of 0.5.0.
+// nothing else tells its requests apart when they come from another node.
 bool is_for_fusion(const search::Selection& selection, RowAccess access) {
   return access == RowAccess::kPeek && selection.order == search::Selection::Order::kRank;
 }
@@ -62,6 +62,31 @@ class LongIndexWait {
  private:
   Counter* count_ = nullptr;
 };
+
+// Waits briefly for those stores whose types nobody has asked for yet. That concerns the first
+// index over a map that is no mirror. A mirror has its types before its first row.
+void await_types(SearchTask& task, const search::Definition& definition,
+                 std::span<const StorePointer> stores) {
+  constexpr int64_t kTypesMostMs = 2000;
+  if (stores.empty() || definition.on != search::KeyType::kHash || !task.may_yield() ||
+      task.server.replication.is_replica.load())
+    return;
+  const int64_t now_ms = monotonic_clock_ms();
+  const int64_t until_ms = now_ms + std::min(kTypesMostMs, (task.deadline_ms() - now_ms) / 4);
+  for (const StorePointer& store : stores) {
+    const auto lacks_types = [&] {
+      return !store->has_asked_types.load() && store->has_typed_columns() &&
+             !store->source.mirrors && store->load_outage().empty() &&
+             std::ranges::count(definition.tables, prefix_of_map(store->name),
+                                &search::TypedTable::prefix) == 0;
+    };
+    while (task.ok() && lacks_types() && monotonic_clock_ms() < until_ms) {
+      store->is_indexed.store(true);
+      const SignalPointer change = store->next_change();
+      if (lacks_types()) task.await(WaitKind::kStore, *change, until_ms);
+    }
+  }
+}
 
 }  // namespace
 
@@ -354,7 +379,7 @@ void IndexView::evict_damaged(Keyspace& keyspace, const Key& key) {
 
 // O10: a row waits until the store has the write that it shows.
 void IndexView::take_ticket(Shard& shard, const Key& key) {
-  const Store* const store = task_.server.stores.of_key(0, key.bytes);
+  const Store* const store = task_.server.maps.store_of_key(0, key.bytes);
   if (store == nullptr || store->source.write != StoreWrite::kThrough || store->mirror != nullptr ||
       shard.outbox.unsent(key.bytes) == nullptr)
     return;

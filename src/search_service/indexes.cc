@@ -1,6 +1,7 @@
 #include "search_service/indexes.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "base/log.h"
 #include "base/text.h"
@@ -13,7 +14,7 @@
 #include "search_service/covered_stores.h"
 #include "search_service/install.h"
 #include "search_service/synonym_record.h"
-#include "search_service/typed_tables.h"
+#include "server_state/stores.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -37,9 +38,9 @@ void warn_of_missing_stemmer(const search::Definition& definition) {
   if (has_stemmer(definition.language) || std::ranges::none_of(definition.fields, has_stems))
     return;
   log::warning("search",
-               "this server was built without libstemmer for %s, so a search for words in the "
-               "index '%s' needs VERBATIM",
-               name_of(definition.language), printable(definition.name, 128).c_str());
+               "this server was built without libstemmer for {}, so a search for words in the "
+               "index '{}' needs VERBATIM",
+               name_of(definition.language), printable(definition.name, 128));
 }
 
 // The types of columns may differ.
@@ -54,21 +55,15 @@ std::shared_ptr<const search::Synonyms> synonyms_in(const CatalogEntry& entry) {
   return record ? std::make_shared<const search::Synonyms>(std::move(record->synonyms)) : nullptr;
 }
 
-// MAP.FCALL cannot yield here. After about a millisecond it walks all keys instead.
-class ShortBudget final : public search::Budget {
-  void checkpoint() override {
-    if (--checkpoints_left_ == 0) fail("there are too many candidates");
-  }
-  int checkpoints_left_ = 50;
-};
-
 // A key in the queue may have any value.
 std::optional<std::vector<Position>> candidates_in(const LiveIndex& index, uint16_t field,
                                                    Bytes value) {
   std::vector<Position> positions;
   index.queue.for_each_unpublished(
       [&](const search::Document& document) { positions.push_back(document.id.position); });
-  ShortBudget budget;
+  // MAP.FCALL cannot yield here. After about a millisecond it walks all keys instead.
+  constexpr size_t kCheckpointsMax = 49;
+  search::StepBudget budget(kCheckpointsMax);
   for (const search::KeyId& id : search::equality_candidates(
            index.definition(), index.index.snapshot(), field, value, kBeforeAllExpiry, budget))
     positions.push_back(id.position);
@@ -76,6 +71,23 @@ std::optional<std::vector<Position>> candidates_in(const LiveIndex& index, uint1
   std::ranges::sort(positions);
   positions.erase(std::unique(positions.begin(), positions.end()), positions.end());
   return positions;
+}
+
+// The tables of the stores that are in force, with the types that their records give (X10). The
+// longest prefix comes first.
+std::vector<search::TypedTable> typed_tables(const Server& server) {
+  std::vector<search::TypedTable> tables;
+  for (const auto& [name, text] : server.replica_set_records.all(kColumnsRecordPrefix)) {
+    const StorePointer store = server.stores.find(Bytes(name).substr(kColumnsRecordPrefix.size()));
+    std::optional<TypedColumns> columns = decode_columns(text);
+    if (store == nullptr || !store->has_typed_columns() || !columns) continue;
+    const Bytes prefix = prefix_of_map(store->name);
+    tables.push_back({std::string(prefix), store->source.strips_prefix ? prefix.size() : 0,
+                      std::move(*columns)});
+  }
+  std::ranges::stable_sort(tables, std::greater(),
+                           [](const search::TypedTable& table) { return table.prefix.size(); });
+  return tables;
 }
 
 }  // namespace
@@ -107,7 +119,7 @@ std::optional<IndexSet::Named> Indexes::find(Bytes name) const {
 }
 
 std::shared_ptr<const search::Synonyms> Indexes::synonyms_of(Bytes name) const {
-  if ((server_.features.used() & kSynonymsFeature) == 0) return nullptr;
+  if (!has_had_synonyms_.load()) return nullptr;
   return find(name).value_or(IndexSet::Named()).synonyms;
 }
 
@@ -185,8 +197,8 @@ Indexes::Replacement Indexes::replacement_for(const std::string& name, Cause cau
     after = begin(old, before, cause);
   }
   if (!after.ok()) {
-    log::warning("search", "the index '%s' is skipped: %s", printable(name, 128).c_str(),
-                 printable(after.error()).c_str());
+    log::warning("search", "the index '{}' is skipped: {}", printable(name, 128),
+                 printable(after.error()));
     return {name, before, {}};
   }
   after->entry = std::make_shared<const CatalogEntry>(entry);
@@ -208,7 +220,7 @@ void Indexes::note_warnings(const IndexSet::Named& before, IndexSet::Named& afte
       std::string& all = after.warnings[map];
       if (all.size() < kWarningBytesMax) all += (all.empty() ? "" : "; ") + warning;
       if (logged == before.warnings.end() || logged->second.find(warning) == std::string::npos)
-        log::warning("search", "map '%s': %s", printable(map).c_str(), warning.c_str());
+        log::warning("search", "map '{}': {}", printable(map), warning);
       if (all.size() >= kWarningBytesMax) break;
     }
   }
@@ -276,6 +288,7 @@ void Indexes::relist(const Replacement& replacement) {
   const auto& [name, before, after] = replacement;
   if (current_.by_name.erase(name) > 0) current_.aliases.remove(*before.entry);
   if (after.index == nullptr) return;
+  if (after.synonyms != nullptr) has_had_synonyms_.store(true);
   current_.by_name.emplace(name, after);
   current_.aliases.add(*after.entry);
 }
@@ -341,7 +354,7 @@ void Indexes::warn_of_missing_indexes() {
   std::vector<std::string> missing = MissingIndexes(server_.replica_set_records).descriptions();
   std::ranges::sort(missing);
   if (!std::ranges::includes(missing_warned_of_, missing))
-    log::warning("search", "%s", missing_indexes_warning(missing).c_str());
+    log::warning("search", "{}", missing_indexes_warning(missing));
   missing_warned_of_ = std::move(missing);
 }
 

@@ -106,6 +106,7 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   mutable Mutex mutex_;
   IndexSet current_ GUARDED_BY(mutex_);
   mutable std::shared_ptr<const IndexSet> copy_ GUARDED_BY(mutex_);  // a copy of current_, or null
+  std::atomic<bool> has_had_synonyms_{false};  // Until then, synonyms_of() does not lock mutex_.
   // Only the main thread uses these.
   std::future<void> retiring_, retyping_;
   uint64_t record_changes_seen_ = 0;

@@ -32,11 +32,11 @@ void VectorRefiner::begin(std::span<const IndexPointer> indexes, const LiveIndex
   const size_t bytes = store.stats().bytes_wanted;
   if (!has_room(indexes, bytes)) {
     if (std::exchange(has_warned_, true)) return;
-    log::warning("search", "the index '%s' is slow until maxmemory has room for %zu more bytes: %s",
-                 name.c_str(), bytes, kReason);
+    log::warning("search", "the index '{}' is slow until maxmemory has room for {} more bytes: {}",
+                 name, bytes, kReason);
   } else if (store.begin_refining()) {
     has_warned_ = false;
-    log::info("search", "the index '%s' takes %zu more bytes: %s", name.c_str(), bytes, kReason);
+    log::info("search", "the index '{}' takes {} more bytes: {}", name, bytes, kReason);
   }
 }
 

@@ -61,7 +61,7 @@ void Workers::wake() {
         "search", [this] { run(); }, ThreadKind::kBackground);
     if (started.ok()) continue;
     if (!std::exchange(has_warned_, true))
-      log::warning("search", "a search thread cannot start yet: %s", started.error().c_str());
+      log::warning("search", "a search thread cannot start yet: {}", started.error());
     break;
   }
   lock.unlock();

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
+
 namespace cobnut::sentinel {
 namespace {
 
 std::string address_of(const Instance& instance, bool tls) {
-  return instance.peer.host + " " + std::to_string(instance.port(tls));
+  return formatted("{} {}", instance.peer.host, instance.port(tls));
 }
 
 // A server is known by its address. A Sentinel is also known by its id, which is its name.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/errors.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "base/version.h"
 #include "sentinel/instances.h"
@@ -196,9 +197,8 @@ std::string sentinel_section(const Call& call) {
   const GroupView& view = call.member.view();
   std::string status = "status=odown,address=?:0";
   for (const Instance& master : instances_of(view, Role::kMaster)) {
-    status = std::string(master.is_down ? "status=sdown" : "status=ok") +
-             ",address=" + master.peer.host + ":" +
-             std::to_string(master.port(call.client.has_tls));
+    status = formatted("{},address={}:{}", master.is_down ? "status=sdown" : "status=ok",
+                       master.peer.host, master.port(call.client.has_tls));
   }
   return "# Sentinel\r\n"
          "sentinel_masters:1\r\n"
@@ -209,9 +209,9 @@ std::string sentinel_section(const Call& call) {
          "sentinel_scripts_queue_length:0\r\n"
          "sentinel_simulate_failure_flags:0\r\n" +
          line("master0",
-              "name=" + call.member.settings().master_name + "," + status +
-                  ",slaves=" + std::to_string(instances_of(view, Role::kReplica).size()) +
-                  ",sentinels=" + std::to_string(instances_of(view, Role::kSentinel).size() + 1));
+              formatted("name={},{},slaves={},sentinels={}", call.member.settings().master_name,
+                        status, instances_of(view, Role::kReplica).size(),
+                        instances_of(view, Role::kSentinel).size() + 1));
 }
 
 constexpr std::pair<Bytes, std::string (*)(const Call&)> kSections[] = {

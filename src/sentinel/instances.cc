@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
+
 namespace cobnut::sentinel {
 namespace {
 
@@ -92,7 +94,7 @@ std::string Instance::name(const Settings& settings, bool tls) const {
   if (role == Role::kMaster) return settings.master_name;
   if (role == Role::kSentinel) return peer.id;
   const bool is_ipv6 = peer.host.find(':') != std::string::npos;
-  return (is_ipv6 ? "[" + peer.host + "]" : peer.host) + ":" + std::to_string(port(tls));
+  return formatted("{}:{}", is_ipv6 ? "[" + peer.host + "]" : peer.host, port(tls));
 }
 
 PeerView as_announced(PeerView peer) {

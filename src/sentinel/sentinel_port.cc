@@ -178,7 +178,7 @@ void SentinelPort::Service::admit(int fd) {
 }
 
 void SentinelPort::Service::on_accept_error(int error) {
-  log::warning("sentinel", "cannot accept a connection: %s; trying again in a moment",
+  log::warning("sentinel", "cannot accept a connection: {}; trying again in a moment",
                strerror(error));
 }
 
@@ -221,7 +221,7 @@ void SentinelPort::Service::follow_view() {
   view_ = std::move(newest);
   standing_.follow(*view_, loop_.now_ms(), settings_.node_timeout_ms);
   for (const Event& event : events_.follow(*view_, settings_)) {
-    log::verbose("sentinel", "%s %s", event.channel, event.plain_text.c_str());
+    log::verbose("sentinel", "{} {}", event.channel, event.plain_text);
     for (auto& [id, connection] : connections_) {
       if (connection.is_closed()) continue;
       if (connection.session().deliver(event)) {
@@ -287,8 +287,8 @@ Status SentinelPort::open(const Options& options) {
   Result<Thread> started = start_thread("sentinel", [this] { service_->run(); });
   if (!started.ok()) return Error{"sentinel-port: cannot start a thread: " + started.error()};
   thread_ = std::move(*started);
-  log::info("sentinel", "Sentinel's protocol is on port %lld, for the master named %s",
-            static_cast<long long>(options.sentinel_port), options.sentinel_master_name.c_str());
+  log::info("sentinel", "Sentinel's protocol is on port {}, for the master named {}",
+            options.sentinel_port, options.sentinel_master_name);
   return Ok{};
 }
 

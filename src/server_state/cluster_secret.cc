@@ -27,8 +27,7 @@ void ClusterSecret::tick() {
   const Status loaded = load();
   const std::string error = loaded.ok() ? "" : loaded.error();
   if (std::exchange(logged_error_, error) == error || error.empty()) return;
-  log::warning("cluster", "%s. The old secret stays in force, but a restart would fail",
-               error.c_str());
+  log::warning("cluster", "{}. The old secret stays in force, but a restart would fail", error);
 }
 
 Status ClusterSecret::load() {
@@ -42,8 +41,8 @@ Status ClusterSecret::load() {
     const MutexLock lock(mutex_);
     keys_ = std::move(*secrets);
   }
-  log::info("cluster", "the cluster-secret-file '%s' is loaded: secrets=%zu",
-            printable(path_).c_str(), count);
+  log::info("cluster", "the cluster-secret-file '{}' is loaded: secrets={}", printable(path_),
+            count);
   return Ok{};
 }
 

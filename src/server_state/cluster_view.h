@@ -49,8 +49,7 @@ struct NodeView {
   uint16_t port = 0, bus_port = 0, tls_port = 0;  // 0: it has none of this kind
   uint16_t flags = 0;
   bool is_connected = false;
-  // It was heard as a Cobnut node that keeps a cluster::SlotRecord, or as an older one.
-  bool keeps_records = false, predates_records = false;
+  bool keeps_records = false;  // It was heard as a Cobnut node, which keeps a SlotRecord.
   int64_t ping_sent_ms = 0, pong_received_ms = 0;  // Unix time; 0: none
   uint64_t config_epoch = 0;                       // a replica shows its master's
   uint64_t offset = 0;                             // in the replication stream

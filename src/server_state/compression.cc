@@ -72,8 +72,8 @@ void Compression::tick() {
     return;
   }
   constexpr int64_t kRetryMs = 60'000;
-  log::warning("compression", "cannot start a thread to train a dictionary: %s; next try in 60 s",
-               started.error().c_str());
+  log::warning("compression", "cannot start a thread to train a dictionary: {}; next try in 60 s",
+               started.error());
   next_training_ms_.store(monotonic_clock_ms() + kRetryMs);
 }
 
@@ -163,7 +163,7 @@ MapSet Compression::maps_to_recompress() const {
 
 void Compression::recompress(int level) {
   MapSet maps = maps_to_recompress();
-  log::info("compression", "compressing loaded values at level %d until they fit their limit",
+  log::info("compression", "compressing loaded values at level {} until they fit their limit",
             level);
   compression::Recompressor recompressor(level);
   for (Shard* shard : server_.shards) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "clients/clients.h"
@@ -84,8 +85,8 @@ void FlushLog::end_windows(int64_t now_ms) {
     if (now_ms < window.end_ms) continue;
     const uint64_t calls = std::exchange(window.calls, 0);
     if (calls <= kEntriesPerWindow) continue;
-    append({window.last.time_ms, std::string(command) + " ran " + std::to_string(calls) +
-                                     " times within a minute. The last was " + window.last.text});
+    append({window.last.time_ms, formatted("{} ran {} times within a minute. The last was {}",
+                                           command, calls, window.last.text)});
   }
 }
 

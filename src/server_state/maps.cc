@@ -15,7 +15,10 @@
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "resp/request_encoder.h"
+#include "server_state/compression.h"
+#include "server_state/memory_curves.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -205,6 +208,21 @@ void Maps::follow(const Options& options) {
   if (has_log) server_.aof.log->follow_maps(*before, *after);
 }
 
+void Maps::set_stores(const StoreByMap& stores) {
+  stores_ = stores;
+  any_followed_ = std::ranges::any_of(
+      stores, [](const Store* store) { return store != nullptr && store->source.follows; });
+}
+
+Store* Maps::store_of_key(int db, Bytes key) const {
+  return db == 0 ? store_of(in_force().match(0, key)) : nullptr;
+}
+
+bool Maps::is_followed(int db, Bytes key) const {
+  const Store* const store = any_followed_ ? store_of_key(db, key) : nullptr;
+  return store != nullptr && store->source.follows;
+}
+
 void Maps::end_refill() {
   const auto after = std::make_shared<const MapTable>(table()->policies());
   install(after);
@@ -246,9 +264,9 @@ void Maps::warn_of_unstored_ttl(Bytes key) {
   if (server_.loops.empty()) return;
   server_.loops[0]->post_call([name = printable(in_force()[map].name)] {
     log::warning("store",
-                 "map '%s': a client has given a key a TTL, but the store has no expiry column, so "
+                 "map '{}': a client has given a key a TTL, but the store has no expiry column, so "
                  "the key is loaded again after it expires: name a third column in columns",
-                 name.c_str());
+                 name);
   });
 }
 

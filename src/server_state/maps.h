@@ -23,10 +23,12 @@
 namespace cobnut {
 
 struct Server;
+class Store;
 
 class Maps {
  public:
   static constexpr Bytes kDigestRecord = "maps";
+  using StoreByMap = std::array<Store*, kMapNumbers>;
 
   explicit Maps(Server& server) : server_(server) {}
 
@@ -38,9 +40,14 @@ class Maps {
   void follow(const Options& options);
   // A compaction has written all keys whose persistence was turned on (MapTable::refilled()).
   void end_refill();
+  void set_stores(const StoreByMap& stores);  // Stores calls it, and owns them.
 
   // -- REQUIRES: a shard is held
   const MapTable& in_force() const { return *in_force_; }
+  Store* store_of(MapNumber map) const { return stores_[map]; }  // nullptr: it has none
+  Store* store_of_key(int db, Bytes key) const;
+  bool any_followed() const { return any_followed_; }  // Some map follows its store.
+  bool is_followed(int db, Bytes key) const;
   // A client has given this key of database 0 a TTL, which its store cannot keep. The log gets one
   // warning for each map.
   void warn_of_unstored_ttl(Bytes key);
@@ -67,6 +74,8 @@ class Maps {
 
   Server& server_;
   MapTablePointer in_force_ = std::make_shared<const MapTable>();
+  StoreByMap stores_{};
+  bool any_followed_ = false;
   std::atomic<bool> any_limit_{false}, any_evicts_{false}, only_expiring_{false};
   std::atomic<EvictionOrder> order_of_server_{EvictionOrder::kNone};
   std::array<std::atomic<uint64_t>, kMapNumbers> refusals_{};

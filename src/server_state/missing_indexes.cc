@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "config/option_table.h"
@@ -21,7 +22,7 @@ std::string shown(Bytes name) { return "'" + printable(name, kShownNameBytesMax)
 std::string short_list(std::vector<std::string> items, Bytes separator) {
   const size_t more = items.size() - std::min(items.size(), kShownNamesMax);
   items.resize(items.size() - more);
-  return join(items, separator) + (more == 0 ? "" : " and " + to_text(more) + " more");
+  return join(items, separator) + (more == 0 ? "" : formatted(" and {} more", more));
 }
 
 std::string description_of(Bytes name, std::vector<std::string> aliases) {

@@ -24,7 +24,6 @@ ReplicaSetRecords::All ReplicaSetRecords::all(Bytes prefix) const {
 }
 
 bool ReplicaSetRecords::set(Effects* effects, Bytes name, Bytes value) {
-  if (name.starts_with(kIndexPrefix)) features_.note(features_of_index(value));  // I39
   const MutexLock lock(mutex_);
   records_.erase(std::string(name));
   if (records_.size() >= kRecordsMax) return value.empty();

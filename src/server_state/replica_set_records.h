@@ -16,7 +16,6 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
-#include "server_state/feature_use.h"
 #include "server_state/side_data.h"
 
 namespace cobnut {
@@ -28,9 +27,8 @@ class ReplicaSetRecords final : public SideData {
   static constexpr size_t kRecordsMax = 4096;
   using All = std::map<std::string, std::string, std::less<>>;
 
-  explicit ReplicaSetRecords(FeatureUse& features)
-      : SideData({.name = "group-record:", .command = kCommand, .belongs_to_replica_set = true}),
-        features_(features) {}
+  ReplicaSetRecords()
+      : SideData({.name = "group-record:", .command = kCommand, .belongs_to_replica_set = true}) {}
 
   std::string get(Bytes name) const;                    // empty: there is none
   All all(Bytes prefix = {}) const;                     // whose names begin with it
@@ -53,7 +51,6 @@ class ReplicaSetRecords final : public SideData {
   mutable Mutex mutex_;
   All records_ GUARDED_BY(mutex_);
   std::atomic<uint64_t> changes_{0}, clears_{0};
-  FeatureUse& features_;
 };
 
 }  // namespace cobnut

@@ -175,7 +175,14 @@ struct ReplicationState {
   std::atomic<bool> has_replicas{false};    // so PUBLISH is replicated
   // The replica has no link to its master, and replica-serve-stale-data is no.
   std::atomic<bool> refuses_stale{false};
+  // This process has had an extended stream. A full sync then warns if it sends their fallback.
+  std::atomic<bool> has_extended_streams{false};
   ReplicationCounts counts;
+
+  // It writes only once, because commands on all threads read this cache line.
+  void note_extended_stream() {
+    if (!has_extended_streams.load()) has_extended_streams.store(true);
+  }
 
   // Why a client may not write now: an error reply. Empty: it may.
   Bytes write_refusal() const {

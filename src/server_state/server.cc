@@ -1,8 +1,23 @@
 #include "server_state/server.h"
 
 #include "server_state/cluster.h"
+#include "server_state/compression.h"
+#include "server_state/memory_curves.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
+
+Server::Server(Options initial, size_t loop_count)
+    : pages(initial.memory_page_size),
+      hot_keys(loop_count),
+      options(std::move(initial), loop_count),
+      owned_curves(std::make_unique<MemoryCurves>(*this)),
+      owned_compression(std::make_unique<Compression>(*this)),
+      counters(loop_count),
+      stats(loop_count + 1),
+      owned_stores(std::make_unique<Stores>(*this)) {}
+
+Server::~Server() = default;
 
 void Server::resume_clients() {
   for (LoopWaker* waker : wakers) waker->resume_clients();

@@ -1,5 +1,8 @@
 // The state that all threads share. main/run_server.cc builds it before the loops start, and it
 // lives until all of them have ended.
+//
+// Hundreds of sources include this file. So it only declares the parts that commands seldom use,
+// and holds them by pointers. A source that uses such a part includes its header.
 #pragma once
 
 #include <array>
@@ -35,18 +38,14 @@
 #include "server_state/append_only_log.h"
 #include "server_state/backup_state.h"
 #include "server_state/cluster_state.h"
-#include "server_state/compression.h"
-#include "server_state/feature_use.h"
 #include "server_state/hot_keys/state.h"
 #include "server_state/lifecycle.h"
 #include "server_state/maps.h"
-#include "server_state/memory_curves.h"
 #include "server_state/replica_set_records.h"
 #include "server_state/replication.h"
 #include "server_state/saver.h"
 #include "server_state/search_indexes.h"
 #include "server_state/side_data.h"
-#include "server_state/stores.h"
 #include "server_state/sums.h"
 #include "server_state/users.h"
 #include "shard/shard_map.h"
@@ -54,7 +53,10 @@
 namespace cobnut {
 
 class Archive;
+class Compression;
+class MemoryCurves;
 class SettingsKeeper;
+class Stores;
 class TierCollector;
 
 // How other threads wake the clients of one loop. The loop's executor implements it. Each function
@@ -132,12 +134,8 @@ struct SettingsState {
 };
 
 struct Server {
-  Server(Options initial, size_t loop_count)
-      : pages(initial.memory_page_size),
-        hot_keys(loop_count),
-        options(std::move(initial), loop_count),
-        counters(loop_count),
-        stats(loop_count + 1) {}
+  Server(Options initial, size_t loop_count);
+  ~Server();
 
   PagePool pages;  // Any thread. It is the first member, since the shards return their pages to it.
 
@@ -170,8 +168,10 @@ struct Server {
   MemoryBudget budget;
   EvictionHints eviction_hints;
   Maps maps{*this};
-  MemoryCurves curves{*this};
-  Compression compression{*this};
+  const std::unique_ptr<MemoryCurves> owned_curves;
+  MemoryCurves& curves = *owned_curves;
+  const std::unique_ptr<Compression> owned_compression;
+  Compression& compression = *owned_compression;
   std::vector<LoopCounters> counters;  // Each loop writes its own.
   std::vector<LoopStats> stats;  // One for each loop, and a last one for commands from a master.
   Samples samples;
@@ -188,11 +188,9 @@ struct Server {
   SettingsState settings;
   ReplicationState replication;
   // The alignment keeps this member off the cache line of the busy replication counters.
-  alignas(64) FeatureUse features{kFeatures, replication.is_replica};
-  BackupState backups{aof};
+  alignas(64) BackupState backups{aof};
   SideDataList side_data;
-  ReplicaSetRecords& replica_set_records =
-      side_data.add(std::make_unique<ReplicaSetRecords>(features));
+  ReplicaSetRecords& replica_set_records = side_data.add(std::make_unique<ReplicaSetRecords>());
   Lifecycle lifecycle;
   CurrentTls tls;
   // Begins a shutdown, and returns at once. `done` is called once, on any thread. It gets false if
@@ -210,7 +208,9 @@ struct Server {
   QueryBudget query_budget;
   std::atomic<bool> has_http_port{false};  // http-port is set, and could be opened
   std::unique_ptr<SearchIndexes> search = std::make_unique<SearchIndexes>();
-  Stores stores{*this};  // Declared last, since its threads use all other members.
+  // It is declared last, since its threads use all other members.
+  const std::unique_ptr<Stores> owned_stores;
+  Stores& stores = *owned_stores;
 
   // These three call the function of the same name in every loop's LoopWaker.
   void resume_clients();

@@ -24,7 +24,7 @@ Status SideData::load(const rdb::FileInfo& file, bool) {
 }
 
 void SideData::write(Effects* effects, std::span<const Bytes> argv) const {
-  if (effects != nullptr) effects->write_without_key(argv, traits.log_format);
+  if (effects != nullptr) effects->write_without_key(argv);
 }
 
 void SideData::append(std::string& to, std::span<const Bytes> argv) {

@@ -46,7 +46,6 @@ class SideData {
     Bytes command = {};
     bool has_keys = false;  // Its records have keys, so each shard has a part of it.
     bool belongs_to_replica_set = false;
-    uint16_t log_format = 1;  // Older formats lack its records (persist/aof/files/log_format.h).
   };
   static constexpr size_t kSliceBytes = 32 << 10;
 

@@ -6,9 +6,7 @@
 
 #include "base/text.h"
 #include "config/map_fields.h"
-#include "server_state/mirror.h"
 #include "server_state/server.h"
-#include "store_protocol/store_protocol.h"
 
 namespace cobnut {
 namespace {
@@ -36,50 +34,12 @@ void tune(Store& store, const StoreTuning& tuning, const Options& options) {
   store.tuning.always_keeps_age.store(options.mirror_always_keeps_age);
 }
 
-void attach(Mirror& mirror, const ShardMap& shards, bool is_in_force) {
-  for (Shard* shard : shards) {
-    shard->keyspace.remove_listener(&mirror);
-    if (is_in_force) shard->keyspace.add_listener(&mirror);
-  }
-  if (!is_in_force) mirror.note_gap();  // for its running queries
-}
-
 }  // namespace
-
-std::shared_ptr<const TableCatalog> Store::catalog() const {
-  const MutexLock lock(mutex_);
-  return catalog_;
-}
-
-void Store::set_catalog(TableCatalog catalog) {
-  table.has_checks.store(catalog.has_checks);
-  const MutexLock lock(mutex_);
-  catalog_ = std::make_shared<const TableCatalog>(std::move(catalog));
-}
-
-bool Store::shares_database_with(const Store& other) const {
-  const std::shared_ptr<const TableCatalog> own = catalog(), its = other.catalog();
-  return own != nullptr && its != nullptr && !own->database.empty() &&
-         own->database == its->database;
-}
-
-SignalPointer Store::next_change() {
-  const MutexLock lock(mutex_);
-  if (next_change_ == nullptr) next_change_ = std::make_shared<Signal>();
-  return next_change_;
-}
-
-void Store::note_change() {
-  MutexLock lock(mutex_);
-  const SignalPointer change = std::exchange(next_change_, nullptr);
-  lock.unlock();
-  if (change != nullptr) change->fire();
-}
 
 Status Stores::prepare(const Options& options, const MapTable& after) {
   const MapTable& before = server_.maps.in_force();
   for (MapNumber map = 1; map < kMapNumbers; map++) {
-    const Store* const store = of(map);
+    const Store* const store = server_.maps.store_of(map);
     if (store == nullptr || outboxes_.loads[map].keys.load() == 0) continue;
     if (is_store_of(*store, find_map(options, store->name)) &&
         after.stronger_prefixes(after.find(store->name)) == before.stronger_prefixes(map))
@@ -133,20 +93,19 @@ void Stores::follow(const Options& options) {
   std::vector<StorePointer> candidates = all_, kept, gone;
   candidates.insert(candidates.end(), prepared_.begin(), prepared_.end());
   reading.unlock();
-  in_force_ = {};
+  Maps::StoreByMap in_force{};
   for (const StorePointer& store : candidates) {
     const MapDefinition* const map = find_map(options, store->name);
     const bool stays = is_store_of(*store, map);
     (stays ? kept : gone).push_back(store);
-    if (store->mirror != nullptr) attach(*store->mirror, server_.shards, stays);
+    store->set_in_force(stays);
     if (!stays) continue;
     tune(*store, map->store_tuning, options);
-    in_force_[maps.find(store->name)] = store;
+    in_force[maps.find(store->name)] = store.get();
   }
+  server_.maps.set_stores(in_force);
   assign_entries();
   server_.write_guards.set(WriteGuard::kStores, !kept.empty());
-  follow_some_ =
-      std::ranges::any_of(kept, [](const StorePointer& each) { return each->source.follows; });
   // The outbox is made from the changes that Effects collects.
   const bool listens = std::ranges::any_of(kept, &Store::writes);
   if (std::exchange(listens_, listens) != listens)
@@ -159,12 +118,6 @@ void Stores::follow(const Options& options) {
   resume_waiting();  // a queue may have grown, or its store may have gone
 }
 
-void Stores::note_moving_slots() const {
-  for (const StorePointer& store : in_force_) {
-    if (store != nullptr && store->mirror != nullptr) store->mirror->note_gap();
-  }
-}
-
 // A new store takes the entries that a start has found without one.
 void Stores::assign_entries() {
   static_assert(FilledOutboxes::kShards == ShardMap::kCountMax);
@@ -174,19 +127,11 @@ void Stores::assign_entries() {
     if (outboxes_.loads[kNoMap].keys.load() == 0) continue;
     for (const auto& [name, entry] : shard->outbox.entries()) {
       const MapNumber map = maps.match(0, name);
-      if (entry.map == kNoMap && of(map) != nullptr && of(map)->writes())
+      const Store* const store = server_.maps.store_of(map);
+      if (entry.map == kNoMap && store != nullptr && store->writes())
         shard->outbox.edit({name, entry.position}, [map](OutboxEntry& own) { own.map = map; });
     }
   }
-}
-
-Store* Stores::of_key(int db, Bytes key) const {
-  return db == 0 ? of(server_.maps.in_force().match(0, key)) : nullptr;
-}
-
-bool Stores::is_followed(int db, Bytes key) const {
-  const Store* const store = follow_some_ ? of_key(db, key) : nullptr;
-  return store != nullptr && store->source.follows;
 }
 
 // ---- any thread

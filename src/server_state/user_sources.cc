@@ -1,7 +1,6 @@
 #include "server_state/user_sources.h"
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <memory>
@@ -9,6 +8,9 @@
 #include <vector>
 
 #include "acl/absent_commands.h"
+#include "base/files.h"
+#include "base/format.h"
+#include "base/text.h"
 #include "command_api/introspection.h"
 #include "metrics/command_stats.h"
 
@@ -24,20 +26,7 @@ Error aclfile_error(Bytes verb, const std::string& path, const std::string& why)
   return Error{"cannot " + std::string(verb) + " the aclfile '" + printable(path) + "': " + why};
 }
 
-std::string too_large() { return "larger than " + std::to_string(kAclFileMiBMax) + " MiB"; }
-
-Result<std::string> text_of_aclfile(const std::string& path) {
-  const std::unique_ptr<FILE, int (*)(FILE*)> file(fopen(path.c_str(), "rbe"), fclose);
-  if (file == nullptr) return aclfile_error("read", path, strerror(errno));
-  std::string text;
-  char piece[4096];
-  while (const size_t size = fread(piece, 1, sizeof piece, file.get())) {
-    text.append(piece, size);
-    if (text.size() > kAclFileMiBMax << 20) return aclfile_error("read", path, too_large());
-  }
-  if (ferror(file.get())) return aclfile_error("read", path, strerror(errno));
-  return text;
-}
+std::string too_large() { return formatted("larger than {} MiB", kAclFileMiBMax); }
 
 void add_absent_names(std::set<std::string>& names, const acl::Selector& selector,
                       const acl::Catalog& catalog) {
@@ -109,8 +98,7 @@ std::vector<std::string> warnings_about_rules(const acl::UserList& users,
   std::vector<std::string> warnings;
   const auto tell = [&](const std::string& warning, const std::set<std::string>& names) {
     if (names.empty()) return;
-    warnings.push_back(
-        warning + printable(join(std::vector(names.begin(), names.end()), ", "), kNamesShownMax));
+    warnings.push_back(warning + printable(join(names, ", "), kNamesShownMax));
   };
   tell("ACL rules about commands and categories that Cobnut lacks are kept, but have no effect: ",
        absent);
@@ -123,10 +111,11 @@ std::vector<std::string> warnings_about_rules(const acl::UserList& users,
 
 Result<acl::UserList> read_aclfile(const std::string& path, const acl::RuleContext& context,
                                    Bytes requirepass) {
-  Result<std::string> text = text_of_aclfile(path);
-  RETURN_IF_ERROR(text);
+  std::string text;
+  if (const int error = read_whole_file(path, kAclFileMiBMax << 20, text))
+    return aclfile_error("read", path, error == EFBIG ? too_large() : strerror(error));
   acl::UserReader reader(context, requirepass);
-  reader.add_file(*text, path);
+  reader.add_file(text, path);
   return reader.finish();
 }
 

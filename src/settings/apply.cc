@@ -12,11 +12,12 @@
 #include "config/map_fields.h"
 #include "config/option_checks.h"
 #include "executor/locks/shard_guard.h"
+#include "executor/mirror/mirror.h"
 #include "executor/publish_record.h"
 #include "executor/remove_key.h"
 #include "executor/stores/former_stores.h"
 #include "memory/memory_limit.h"
-#include "server_state/mirror.h"
+#include "server_state/stores.h"
 #include "settings/configuration.h"
 
 namespace cobnut {
@@ -26,7 +27,8 @@ constexpr char kStillLoading[] = "the keys are still being loaded, try again whe
 
 // ---- options and maps
 
-// The thread that loads the keys at the start reads from `dir`, and then begins the log.
+// `dir` and `appendonly` cannot change while the keys load at startup, because the loading thread
+// reads from `dir`, and then opens the AOF.
 Status refuse_while_loading(const Options& before, const Options& after) {
   if (after.dir != before.dir) return config_set_failed("dir", kStillLoading);
   if (after.appendonly != before.appendonly) return config_set_failed("appendonly", kStillLoading);
@@ -41,12 +43,12 @@ Status move_process(Server& server, const Options& before, Options& after) {
   Status applied = server.apply ? server.apply(before, after) : Ok{};
   if (applied.ok() || after.dir == before.dir) return applied;
   if (Options again = before; !enter_directory(again).ok())
-    log::warning("config", "cannot change back to dir %s", before.dir.c_str());
+    log::warning("config", "cannot change back to dir {}", before.dir);
   return applied;
 }
 
-// Runs inside PublishedOptions::update(), on a copy that is dropped when this fails. Nothing fails
-// after the process has moved.
+// Validates the new options `after`, and applies their process-wide effects. If it fails, the old
+// options stay. So nothing may fail after move_process(), whose effects are not undone.
 Status prepare_options(Server& server, const ChangeScope& scope, const Options& before,
                        Options& after) {
   if (!server.lifecycle.has_data()) RETURN_IF_ERROR(refuse_while_loading(before, after));
@@ -62,8 +64,8 @@ Status prepare_options(Server& server, const ChangeScope& scope, const Options& 
   return Ok{};
 }
 
-// A key that has got another store, or none, is no copy of its row any more. This looks at every
-// key at once, but only if the map that has changed has a store, or takes keys from one.
+// A map (key prefix) may cache rows of an external database, its store. This drops the cached keys
+// whose store has changed. It scans all keys without yielding, but only after such a change.
 void drop_keys_of_other_stores(Server& server, const MapTable& before,
                                std::span<const StorePointer> stores_before) {
   const MapTable& after = server.maps.in_force();
@@ -72,28 +74,28 @@ void drop_keys_of_other_stores(Server& server, const MapTable& before,
   for (const StorePointer& store : stores_before) {
     const MapNumber was = before.find(store->name), is = after.find(store->name);
     had[was] = store.get();
-    const bool has_other_keys = server.stores.of(is) != store.get() ||
+    const bool has_other_keys = server.maps.store_of(is) != store.get() ||
                                 before.stronger_prefixes(was) != after.stronger_prefixes(is);
-    if (has_other_keys && store->mirror != nullptr) store->mirror->note_gap();
+    if (has_other_keys && store->mirror != nullptr) store->mirror->progress.note_gap();
     has_changed |= has_other_keys;
   }
   if (!has_changed) return;
   const auto has_other_store = [&](Bytes key) {
-    return had[before.match(0, key)] != server.stores.of_key(0, key);
+    return had[before.match(0, key)] != server.maps.store_of_key(0, key);
   };
   for (Shard* shard : server.shards) {
     shard->fetches.cancel_if(has_other_store);
-    // A replica keeps what its master has.
+    // A replica drops no keys itself, because its data must match its master's.
     if (!server.replication.is_replica.load()) drop_keys_if(*shard, has_other_store);
   }
 }
 
-// The logged age of a mirror may outlast its rows for a moment. A new mirror of that name must not
-// inherit it (F17).
+// Marks each new mirror (an in-memory copy of a database table) as incomplete. The AOF may record
+// that an earlier mirror of the same name was up to date. The new one must not rely on that (F17).
 void note_new_mirrors(const Server& server, std::span<const StorePointer> stores_before) {
   for (const StorePointer& store : server.stores.all()) {
     if (store->mirror != nullptr && std::ranges::count(stores_before, store) == 0)
-      store->mirror->note_gap();
+      store->mirror->progress.note_gap();
   }
 }
 
@@ -104,7 +106,10 @@ void follow_in_shards(Server& server, const Options& before, const Options& afte
   if (after.maxmemory != 0 && after.maxmemory < limit_before) server.budget.mark(limit_before);
   const MapTablePointer maps_before = server.maps.table();
   const std::vector<StorePointer> stores_before = server.stores.all();
-  const bool had_current_record = has_current_store_record(server);  // else older keys remain
+  // The replicated "store record" names the external databases that the cached keys came from. If
+  // it is outdated already, keys of a former database may still be in memory. It must then stay as
+  // it is, so that those keys are still dropped later.
+  const bool had_current_record = has_current_store_record(server);
   server.maps.follow(after);
   drop_keys_of_other_stores(server, *maps_before, stores_before);
   note_new_mirrors(server, stores_before);
@@ -116,20 +121,20 @@ void follow_in_shards(Server& server, const Options& before, const Options& afte
 void warn_of_maxmemory(const Server& server, const Options& options) {
   for (const std::string& warning :
        {maxmemory_warning(options), maxmemory_warning(options, server.budget.used())}) {
-    if (!warning.empty()) log::warning("config", "CONFIG SET: maxmemory %s", warning.c_str());
+    if (!warning.empty()) log::warning("config", "CONFIG SET: maxmemory {}", warning);
   }
   if (const auto warning = check_maxmemory(options.maxmemory, read_memory_limit()))
-    log::warning("config", "CONFIG SET: %s", warning->text().c_str());
+    log::warning("config", "CONFIG SET: {}", warning->text());
 }
 
 void warn_of_new_options(const Server& server, const Options& before, const Options& after) {
   if (after.maxmemory != before.maxmemory) warn_of_maxmemory(server, after);
   const std::vector<std::string> known = map_warnings(before);
   for (const std::string& warning : map_warnings(after)) {
-    if (std::ranges::count(known, warning) == 0) log::warning("config", "%s", warning.c_str());
+    if (std::ranges::count(known, warning) == 0) log::warning("config", "{}", warning);
   }
   for (const std::string& warning : map_change_warnings(before.maps, after.maps))
-    log::warning("config", "%s", warning.c_str());
+    log::warning("config", "{}", warning);
 }
 
 // ---- settings as values
@@ -173,7 +178,7 @@ bool needs_all_shards(const SettingValues::value_type& change) {
   return change.first.kind == SettingKind::kMap || (option != nullptr && concerns_shards(*option));
 }
 
-// REQUIRES: a loop
+// REQUIRES: the caller runs on an event loop.
 Status apply_on_loop(Server& server, const SettingValues& changes, uint64_t asking_id,
                      bool has_shards, Effects* effects) {
   if (server.lifecycle.phase() >= Phase::kStopping) return Error{"ERR the server is stopping"};
@@ -213,7 +218,8 @@ Status change_options(Server& server, const ChangeScope& scope,
   });
   const Options& after = server.options.current();
   if (!changed.ok()) {
-    if (has_other_maps) server.maps.follow(after);  // It closes the stores that were opened.
+    // Close the connections to external databases that prepare_options() has opened for new maps.
+    if (has_other_maps) server.maps.follow(after);
     return changed;
   }
   apply_log_options(after);
@@ -239,7 +245,8 @@ Status SettingsDraft::take(const SettingValues& changes, const acl::RuleContext&
   return Ok{};
 }
 
-// While the keys are loaded no command uses them, and a change need not wait for their shards.
+// Runs the change on an event loop with all shards locked. While the keys load at startup, no
+// command uses them, so no lock is taken.
 Status put_into_force(Server& server, const SettingValues& changes, uint64_t asking_id) {
   if (changes.empty()) return Ok{};
   const bool has_shards = server.lifecycle.has_data();

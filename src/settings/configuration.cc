@@ -10,12 +10,13 @@
 namespace cobnut {
 namespace {
 
-// It begins the entry of `default` if no line has its rules. The rule for the password follows.
+// Configuration::entries describes the user `default` as "resetpass <password>" if only requirepass
+// configures that user. This prefix identifies that case.
 const std::string kOnlyPassword = "resetpass ";
 
 SettingName name_of_user(Bytes name) { return {SettingKind::kUser, std::string(name)}; }
 
-// Files with wrong rules count as having no users.
+// Returns the options, and the users that `lines` define. An invalid line leaves out all users.
 SettingValues values_of_files(const Options& options, std::span<const UserSetting> lines) {
   Options without_aclfile = options;
   without_aclfile.aclfile.clear();
@@ -30,7 +31,8 @@ Result<acl::UserList> users_of_line(const CommandLine& line, NewChannels channel
   return configured_users(command_table(), options, line.users);
 }
 
-// acl-pubsub-default changes each user's value, but no user's entry.
+// Returns each setting as it is written in the config (Configuration::entries). Users are parsed
+// without acl-pubsub-default, so that changing that option does not look like editing every user.
 SettingValues entries_of_line(const CommandLine& line, acl::UserList users) {
   if (line.options.acl_pubsub_default != NewChannels::kNone) {
     Result<acl::UserList> as_written = users_of_line(line, NewChannels::kNone);
@@ -60,7 +62,7 @@ void add_places_of_users(Configuration& read, const CommandLine& line, const acl
     read.places[name_of_user(user.name)] = user.written.place;
 }
 
-// Returns the user with these rules as it would be written, or nothing if they are wrong.
+// Returns the canonical text of these rules, or nullopt if they are invalid.
 SettingValue normalized_user(const SettingName& name, const std::string& rules) {
   const acl::Catalog catalog = catalog_of(command_table());
   Result<acl::UserPointer> user = user_of(name.name, rules, rule_context_of(catalog, Options()));
@@ -102,7 +104,8 @@ SettingValue value_after_edit(const SettingName& name, const SettingValue& befor
   const acl::Catalog catalog = catalog_of(command_table());
   const auto user = [&](const SettingValue& rules) { return user_of(name.name, rules, {catalog}); };
   Result<acl::UserPointer> was = user(before), wanted = user(edited), is = user(current);
-  if (!was.ok() || !wanted.ok() || !is.ok()) return edited;  // A later version wrote the rules.
+  // Rules saved by a newer release may not parse. No merge is possible then, so the edit wins.
+  if (!was.ok() || !wanted.ok() || !is.ok()) return edited;
   return acl::merge_edit(**was, **wanted, **is, catalog).text();
 }
 
@@ -179,7 +182,9 @@ void ConfigFiles::adopt(const Configuration& newer, const SettingValues& edits) 
   generation_++;
 }
 
-// A flag may hide what the file says. So the two views are compared one by one.
+// This accepts the edits that match the running values, in two steps. The first step looks at the
+// whole configuration, including command-line flags. A flag can hide an edited line from that step,
+// so the second step looks at the config files alone (`of_files`).
 void ConfigFiles::adopt_equal(const SettingValues& in_force) {
   Result<Configuration> newer = read();
   if (!newer.ok()) return;

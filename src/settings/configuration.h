@@ -1,4 +1,4 @@
-// What the files, standard input and the flags say of each setting.
+// Holds the value that the config files, standard input and the flags give to each setting.
 #pragma once
 
 #include <cstdint>
@@ -18,54 +18,60 @@ inline const SettingName kRequirepass{SettingKind::kOption, "requirepass"};
 inline const SettingName kDefaultUserName{SettingKind::kUser, std::string(acl::kDefaultUser)};
 
 struct Configuration {
-  // `users` are those that configured_users() has made of the line.
+  // `users` is the result of configured_users() for this command line.
   static Configuration of(const CommandLine& line, const acl::UserList& users);
 
-  SettingValues values;                       // what a start without kept settings has
-  std::map<SettingName, std::string> places;  // as in ConfigLoader, and also for users
+  SettingValues values;  // each setting's value from files, stdin, flags or defaults
+  std::map<SettingName, std::string> places;  // each setting's source, like "cobnut.toml:12"
   SettingValues of_files;                     // the same as `values`, without flags and stdin
   std::vector<std::string> renames;           // the lines of rename-command
   std::vector<std::string> notes;             // warnings
-  // An entry is what the lines of one setting say. Other lines and new defaults do not change it.
+  // Each setting as it is written in the config, without defaults or the effects of other settings.
+  // For example, acl-pubsub-default changes a user's rules in `values`, but not here.
   SettingValues entries = {};
 
   SettingValue entry(const SettingName& name) const { return value_in(entries, name); }
-  // Whether this is the user `default`, and the files give it no more than requirepass.
+  // Whether `name` is the user `default`, and only requirepass configures it.
   bool sets_only_password(const SettingName& name) const;
-  // Returns these rules of `default` with that password. REQUIRES: sets_only_password()
+  // Returns the ACL `rules` of the user `default`, with their passwords replaced by the configured
+  // requirepass. REQUIRES: sets_only_password()
   SettingValue with_own_password(const SettingValue& rules) const;
-  bool is_of_flag(const SettingName& name) const;  // Standard input counts as a flag.
-  // Returns the settings whose entries differ in `newer`, with their values there.
+  // Whether a command-line flag or standard input sets this setting.
+  bool is_of_flag(const SettingName& name) const;
+  // Returns the settings whose lines or values differ in `newer`, with their values in `newer`.
   SettingValues edits_in(const Configuration& newer) const;
 };
 
 SettingValues values_of(const Options& options, const acl::UserList& users);
-// Returns nullptr if there is no value. No error shows a password.
+// Parses the ACL rules in `value`. Returns nullptr for a deleted user. No error shows a password.
 Result<acl::UserPointer> user_of(const std::string& name, const SettingValue& value,
                                  const acl::RuleContext& context);
-// Returns what becomes of a setting that is `current`, if its value in the files changes. A user
-// keeps what commands have changed beside the edit, and stays deleted.
+// Returns the value of a setting after a config file edit from `before` to `edited`. That is
+// usually `edited`. For an ACL user, the edit is merged into `current`, so the effects of
+// ACL SETUSER and ACL DELUSER survive.
 SettingValue value_after_edit(const SettingName& name, const SettingValue& before,
                               const SettingValue& edited, const SettingValue& current);
 
-std::string as_one_line(Bytes problems);  // It joins the lines of an error for a reply.
+std::string as_one_line(Bytes problems);  // Joins the lines of an error for a reply.
 
-// ConfigFiles remembers the configuration that the server has taken in. An edit of a file counts
-// only when it is adopted. Any thread.
+// Holds the contents of the config files as the server last accepted ("adopted") them. An edit on
+// disk has no effect until it is adopted, for example by CONFIG RELOAD. Thread-safe.
 class ConfigFiles {
  public:
   ConfigFiles(const CommandLine& line, Configuration first)
       : launch_(line.launch), source_(line.source), adopted_(std::move(first)) {}
 
   Configuration adopted() const;
-  uint64_t generation() const;  // It rises with each adoption.
+  uint64_t generation() const;  // Counts the calls of adopt().
 
   Result<Configuration> read() const;  // The error has a line for each problem.
-  // Takes these settings from `newer`. The places of all others follow it too.
+  // Accepts the settings named in `edits` from `newer`. Also refreshes the others' line numbers.
   void adopt(const Configuration& newer, const SettingValues& edits);
-  // The server has written or read its files. It adopts each entry that is in force anyway.
+  // Accepts each config file edit that matches the running value in `in_force`, as after a CONFIG
+  // REWRITE. Call it whenever the server has written or read a config file.
   void adopt_equal(const SettingValues& in_force);
-  // Returns the edits of the files alone. There are none if a file cannot be read.
+  // Returns the config file edits that the server has not accepted yet, ignoring flags and standard
+  // input. The result is empty if a file cannot be read.
   SettingValues pending_edits() const;
 
  private:

@@ -22,7 +22,7 @@ DigestTopic topic_of_setting(const SettingName& name) {
 
 }  // namespace
 
-// Defaults are left out, so a version with a further option has the same digests.
+// Defaults are left out, so a release that adds an option computes the same digests.
 uint64_t digests_of_settings(const Options& options, const acl::UserList& users) {
   std::array<std::string, kDigestTopics> texts;
   for (const auto& [name, value] :

@@ -1,5 +1,5 @@
-// Short digests by which the nodes of a cluster compare their settings in INFO. They have 16 bits
-// each, so they tell nothing of a password.
+// Each node of a cluster shows digests of its settings in INFO, so that nodes can be compared. A
+// digest has only 16 bits, so it does not reveal a password.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,8 @@
 namespace cobnut {
 
 uint64_t digests_of_settings(const Options& options, const acl::UserList& users);
-// Names what differs: "users", "maps", "maxmemory", or "options" for those that a group shares.
+// A result of digests_of_settings() packs four digests: "users", "maps", "maxmemory" and "options".
+// Returns the names of those that differ. Options that are specific to one node are not compared.
 std::vector<std::string> differences_of_digests(uint64_t one, uint64_t other);
 
 }  // namespace cobnut

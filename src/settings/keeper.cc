@@ -14,14 +14,14 @@
 namespace cobnut {
 namespace {
 
-constexpr size_t kSettingsJobsMax = 10'000;  // Each has a client that waits for it.
+constexpr size_t kSettingsJobsMax = 10'000;  // limits how many clients may wait for this thread
 constexpr std::chrono::milliseconds kSettingsTick{50};
 constexpr int64_t kSettingsRetryMs = 1000;
 constexpr size_t kNamesLoggedMax = 1000;  // bytes
 
-constexpr Bytes kVersionRecord = "settings";  // a replica set record
+constexpr Bytes kVersionRecord = "settings";  // the dataset record with the settings version
 
-// A new `dir` would leave the kept settings and the name of the aclfile behind.
+// `dir` needs a restart, since the paths of settings.kept and the aclfile would not follow it.
 bool needs_restart(const SettingName& name) {
   const Option* const option = name.option();
   return option != nullptr &&
@@ -32,8 +32,9 @@ std::string names_for_log(const std::vector<std::string>& names) {
   return names.empty() ? "nothing" : printable(join(names, ", "), kNamesLoggedMax);
 }
 
-// An edit of another line, such as acl-pubsub-default, does not undo what a command has changed.
-// `kept` has the values that a start with the newer files would give to kept settings.
+// Returns the values that CONFIG RELOAD should apply. A setting that a command has changed keeps
+// its value, unless its own line was edited. So editing acl-pubsub-default does not undo an ACL
+// SETUSER. `kept` has the values from settings.kept, with the config file edits already applied.
 SettingValues edits_to_apply(const Configuration& adopted, const Configuration& newer,
                              const SettingValues& in_force, const SettingValues& kept) {
   SettingValues edits = adopted.edits_in(newer);
@@ -50,7 +51,8 @@ SettingValues edits_to_apply(const Configuration& adopted, const Configuration& 
   return edits;
 }
 
-// Takes the edits that need a restart out of `edits`. The report omits what is in force anyway.
+// Removes the edits that need a restart from `edits`. The report lists the removed edits and the
+// remaining ones separately. It omits each edit that matches the running value.
 ReloadReport sort_edits(SettingValues& edits, const SettingValues& in_force) {
   ReloadReport report;
   std::erase_if(edits, [&](const auto& edit) {
@@ -84,11 +86,9 @@ Status SettingsKeeper::start() {
 }
 
 Status SettingsKeeper::start_thread_once() {
-  if (has_thread_) return Ok{};
-  RETURN_IF_ERROR(thread_.start(
-      "settings", [this] { run(); }, ThreadKind::kBackground));
-  has_thread_ = true;
-  return Ok{};
+  if (thread_.is_running()) return Ok{};
+  return thread_.start(
+      "settings", [this] { run(); }, ThreadKind::kBackground);
 }
 
 void SettingsKeeper::stop() {
@@ -121,7 +121,8 @@ std::function<void()> SettingsKeeper::take_job() {
 void SettingsKeeper::run() {
   int64_t retry_ms = 0;
   for (;;) {
-    const bool is_stopping = thread_.is_stopping();  // first: no job comes after that
+    // The stop flag is read before the queue, so that a job posted just before a stop still runs.
+    const bool is_stopping = thread_.is_stopping();
     ledger_.follow_files();
     const std::function<void()> job = take_job();
     if (job) job();
@@ -139,7 +140,8 @@ void SettingsKeeper::run() {
 
 // ---- Changes
 
-// A new requirepass replaces the passwords of `default`, so both are kept.
+// Runs `edit` on a copy of the settings, and returns the values that it has set. A new requirepass
+// also changes the user `default`.
 Result<SettingValues> SettingsKeeper::plan(const Edit& edit) const {
   SettingsDraft draft = ledger_.draft_now();
   const std::string password = draft.options.requirepass;
@@ -156,11 +158,6 @@ Result<SettingValues> SettingsKeeper::plan(const Edit& edit) const {
   return changes;
 }
 
-bool SettingsKeeper::shares_some(const SettingValues& changes) const {
-  return std::ranges::any_of(changes,
-                             [&](const auto& change) { return ledger_.is_shared(change.first); });
-}
-
 bool SettingsKeeper::are_shared_in_force(const SettingValues& changes) const {
   const SettingsDraft now = ledger_.draft_now();
   const SettingValues in_force = values_of(now.options, now.users);
@@ -169,20 +166,22 @@ bool SettingsKeeper::are_shared_in_force(const SettingValues& changes) const {
   });
 }
 
-// A replica accepts the value that a shared setting has anyway, since tools set it at each member.
+// Only the master may change a setting that the failover group shares. But a replica accepts a
+// command that sets the current value, since tools send the same command to every member.
 Status SettingsKeeper::change(const Edit& edit, const SettingsAsker& asker) {
   Result<SettingValues> changes = plan(edit);
   RETURN_IF_ERROR(changes);
   ledger_.look_at_files();
-  if (shares_some(*changes)) {
+  const auto is_shared = [&](const auto& change) { return ledger_.is_shared(change.first); };
+  if (std::ranges::any_of(*changes, is_shared)) {
     Status leads = sharing_.lead();
     if (leads.ok()) {
-      changes = plan(edit);  // The master may have learned of newer settings.
+      changes = plan(edit);  // lead() may have fetched newer settings from other members.
       RETURN_IF_ERROR(changes);
       return sharing_.change(ledger_.with_changes(*changes, asker), *changes, asker.id);
     }
     if (!leads.error().starts_with("READONLY") || !are_shared_in_force(*changes)) return leads;
-    std::erase_if(*changes, [&](const auto& change) { return ledger_.is_shared(change.first); });
+    std::erase_if(*changes, is_shared);
   }
   return ledger_.commit(ledger_.with_changes(*changes, asker), *changes, asker.id);
 }
@@ -225,7 +224,7 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
   SettingValues changes = edits;
   std::erase_if(changes,
                 [&](const auto& edit) { return edit.second == value_in(in_force, edit.first); });
-  Status applied = draft.take(changes, ledger_.rule_context(draft.options));
+  Status applied = draft.take(changes, server_.users.rule_context(draft.options));
   if (applied.ok()) applied = put_into_force(server_, changes, asker.id);
   if (!applied.ok()) {
     const std::string hint = report.needs_restart.empty() ? ""
@@ -236,16 +235,18 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
   files_.adopt(*newer, edits);
   ledger_.follow_files();
   for (const std::string& note : newer->notes) {
-    if (std::ranges::count(adopted.notes, note) == 0) log::warning("config", "%s", note.c_str());
+    if (std::ranges::count(adopted.notes, note) == 0) log::warning("config", "{}", note);
   }
-  log::info("config", "CONFIG RELOAD has applied %s. A restart is needed for %s",
-            names_for_log(report.applied).c_str(), names_for_log(report.needs_restart).c_str());
+  log::info("config", "CONFIG RELOAD has applied {}. A restart is needed for {}",
+            names_for_log(report.applied), names_for_log(report.needs_restart));
   return report;
 }
 
 // ---- The main thread
 
-// Outside of a group the record may be that of a master, whose settings are its own.
+// Warns if the loaded data were written under a newer settings version than settings.kept has.
+// Outside a failover group, the data may come from an unrelated master, whose versions are not
+// comparable. So a server outside a group warns only if its settings.kept has no version at all.
 void SettingsKeeper::check_version_of_data() const {
   const auto of_data = SettingsVersion::of(server_.replica_set_records.get(kVersionRecord));
   const SettingsVersion own = ledger_.version();
@@ -253,12 +254,13 @@ void SettingsKeeper::check_version_of_data() const {
   if (server_.cluster.group == nullptr && own != SettingsVersion()) return;
   log::warning(
       "config",
-      "the data were written under kept settings that this server lacks. So the "
-      "configuration counts, and users that commands have deleted may be back%s",
+      "the data were written under kept settings that this server lacks. So the configuration "
+      "counts, and users that commands have deleted may be back{}",
       server_.cluster.group != nullptr ? ", until another member has sent its settings" : "");
 }
 
-// A User never changes, so an equal list of pointers means equal users.
+// Recomputes the checksums of the settings that INFO shows, if an option or a user has changed.
+// Users are immutable, so comparing their pointers is enough.
 void SettingsKeeper::renew_digests() {
   constexpr int64_t kRenewMs = 1000;
   if (monotonic_clock_ms() < digested_ms_ + kRenewMs) return;
@@ -287,14 +289,14 @@ void SettingsKeeper::warn_of_edits() const {
   if (server_.config_source.path.empty()) return;
   Result<Configuration> newer = files_.read();
   if (!newer.ok()) {
-    return log::warning("config", "SIGHUP reloads nothing, and CONFIG RELOAD would fail: %s",
-                        as_one_line(newer.error()).c_str());
+    return log::warning("config", "SIGHUP reloads nothing, and CONFIG RELOAD would fail: {}",
+                        as_one_line(newer.error()));
   }
   std::vector<std::string> names;
   for (const auto& [name, value] : files_.adopted().edits_in(*newer)) names.push_back(name.shown());
   if (names.empty()) return;
-  log::warning("config", "SIGHUP reloads nothing. Send CONFIG RELOAD to apply the edits of %s",
-               names_for_log(names).c_str());
+  log::warning("config", "SIGHUP reloads nothing. Send CONFIG RELOAD to apply the edits of {}",
+               names_for_log(names));
 }
 
 }  // namespace cobnut

@@ -1,6 +1,6 @@
-// SettingsKeeper reloads the configuration, and makes each change that keep-settings keeps. Its
-// thread does one job after the other, so no loop waits for the disk or for another member. The
-// thread begins with the first job, or at the start with keep-settings.
+// SettingsKeeper runs CONFIG RELOAD. With keep-settings on, it also runs commands like CONFIG SET,
+// and saves their changes. It has its own thread, so no event loop waits for the disk or another
+// server. With keep-settings off, that thread starts only with the first job.
 #pragma once
 
 #include <atomic>
@@ -18,35 +18,38 @@
 namespace cobnut {
 
 struct ReloadReport {
-  std::vector<std::string> applied, needs_restart;  // SettingName::shown()
+  std::vector<std::string> applied, needs_restart;  // names of settings, as shown to the user
 };
 
 class SettingsKeeper {
  public:
-  // Changes the draft, and returns the settings that it has set. An error is a reply's text.
+  // An Edit changes a copy of the settings. It returns the names it has set, or an error reply.
   using Edit = std::function<Result<std::set<SettingName>>(SettingsDraft&)>;
 
   SettingsKeeper(Server& server, const CommandLine& line, Configuration configuration,
                  LedgerStart start);
 
   // -- main thread
-  Status start();  // REQUIRES: the loops run.
-  void stop();     // It runs the queued jobs, which fail by then. REQUIRES: no shard is held.
+  Status start();  // REQUIRES: the event loops are running.
+  // Runs the queued jobs, and then stops the thread. A job that changes a setting fails during
+  // shutdown. REQUIRES: the caller holds no shard lock.
+  void stop();
   void warn_of_edits() const;
-  // Warns if the loaded data were written under kept settings that this server lacks.
+  // Warns if settings.kept is older than the loaded data. Changes of settings may then be lost.
   void check_version_of_data() const;
-  void tick();  // It notes the version in the data, and renews the digests of a cluster's node.
+  void tick();  // Replicates the settings version, and refreshes digests().
 
   // -- any thread
   bool keeps() const { return keeps_; }
-  uint64_t digests() const { return digests_.load(); }  // digests.h; 0 outside of a cluster
+  uint64_t digests() const { return digests_.load(); }  // checksums of the settings, or 0
   ConfigFiles& files() { return files_; }
   const Ledger& ledger() const { return ledger_; }
   Status post(std::function<void()> job);
-  // A master writes the version of its settings into its data. Only a job `waits` for the shard.
+  // On a master, writes the settings version into the dataset, so replicas and the AOF get it. A
+  // busy shard is skipped unless `waits` is true. Only the SettingsKeeper thread may pass true.
   void note_version_in_data(bool waits);
 
-  // -- jobs. Each error is the text of a reply.
+  // -- Only a job passed to post() may call these. Each error is the text of an error reply.
   Status change(const Edit& edit, const SettingsAsker& asker);               // REQUIRES: keeps()
   Result<bool> forget(const SettingName& name, const SettingsAsker& asker);  // REQUIRES: keeps()
   Result<ReloadReport> reload(const SettingsAsker& asker);
@@ -58,7 +61,6 @@ class SettingsKeeper {
   void renew_digests();
   std::function<void()> take_job();
   Result<SettingValues> plan(const Edit& edit) const;
-  bool shares_some(const SettingValues& changes) const;
   bool are_shared_in_force(const SettingValues& changes) const;
 
   Server& server_;
@@ -67,14 +69,14 @@ class SettingsKeeper {
   Ledger ledger_;
   Sharing sharing_;
   std::atomic<uint64_t> digests_{0};
-  // The main thread has computed them of these, at this monotonic time.
+  // The inputs of digests_, so that it is recomputed only after a change. Main thread only.
   uint64_t digested_options_ = 0;
   acl::UserList digested_users_;
-  int64_t digested_ms_ = 0;
+  int64_t digested_ms_ = 0;  // monotonic time of the last check
 
   Mutex mutex_;
   std::deque<std::function<void()>> jobs_ GUARDED_BY(mutex_);
-  bool has_thread_ GUARDED_BY(mutex_) = false, is_closed_ GUARDED_BY(mutex_) = false;
+  bool is_closed_ GUARDED_BY(mutex_) = false;
   Worker thread_;
 };
 

@@ -1,8 +1,9 @@
 #include "settings/ledger.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -10,159 +11,57 @@
 #include "base/files.h"
 #include "base/log.h"
 #include "base/sha1.h"
-#include "config/map_fields.h"
+#include "base/text.h"
 #include "server_state/user_sources.h"
-#include "settings/kept_file.h"
 
 namespace cobnut {
 namespace {
 
-// A deleted user or map that the master's files lack is remembered, since another member's files
-// may still have it. This many are, so that short-lived users do not fill the file.
-constexpr size_t kKeptDeletionsMax = 1000;
+constexpr mode_t kKeptFileMode = 0600;  // Only the owner may read the file, since it has passwords.
 
-constexpr char kNeedsProtectedConfigs[] =
-    "it changes a protected field, and enable-protected-configs does not allow that here";
+std::string kept_file_of(const Options& options) { return options.dir + "/settings.kept"; }
 
-std::string flag_warning_of(const SettingName& name) {
-  return "a flag or standard input sets " + name.shown() +
-         ", so each start undoes its kept value: move it into the configuration file";
+// Returns empty settings if settings.kept is missing. An error says how to start without that file.
+Result<KeptSettings> read_kept_file(const std::string& path) {
+  std::string text;
+  const int error = read_whole_file(path, kKeptSettingsBytesMax, text);
+  if (error == ENOENT) return KeptSettings();
+  Result<KeptSettings> kept =
+      error == 0 ? KeptSettings::of(text)
+                 : Error{error == EFBIG ? "it is larger than 64 MiB" : strerror(error)};
+  if (kept.ok()) return kept;
+  return Error{"cannot read " + path + ": " + kept.error() +
+               ". To start without the kept settings, add --load-kept-settings no"};
 }
 
-// A user's rules follow the digest, so that a later edit shows which of them it changes.
-std::string basis_in(const Configuration& configuration, const SettingName& name) {
-  if (configuration.is_of_flag(name)) return KeptSetting::kUnknownBasis;
-  const SettingValue value = value_in(configuration.values, name);
-  return digest_of_value(configuration.entry(name)) +
-         (name.kind == SettingKind::kUser && value ? " " + *value : "");
-}
-
-struct BasisParts {
-  std::string digest;
-  SettingValue rules;
-};
-
-BasisParts parts_of_basis(const KeptSetting& entry) {
-  const std::string basis =
-      entry.basis.substr(entry.is_outranked() ? strlen(KeptSetting::kEditedMark) : 0);
-  const size_t blank = basis.find(' ');
-  if (blank == std::string::npos) return {basis, std::nullopt};
-  return {basis.substr(0, blank), basis.substr(blank + 1)};
-}
-
-// Returns the kept value, as far as no edit outranks it.
-SettingValue value_after_edits(const Configuration& configuration, const SettingName& name,
-                               const KeptSetting& entry) {
-  if (!entry.is_outranked()) return entry.value;
-  return value_after_edit(name, parts_of_basis(entry).rules, value_in(configuration.values, name),
-                          entry.value);
-}
-
-// An edit that is undone no longer counts. That of a map does, since this server may not permit the
-// kept one.
-bool is_edited_in(const Configuration& configuration, const SettingName& name,
-                  const KeptSetting& entry) {
-  if (entry.is_outranked() && name.kind == SettingKind::kMap) return true;
-  return entry.basis != KeptSetting::kUnknownBasis &&
-         parts_of_basis(entry).digest != digest_of_value(configuration.entry(name));
-}
-
-// Returns what a start makes of a kept value. REQUIRES: configuration.is_of_flag(name)
-SettingValue value_beside_flag(const Configuration& configuration, const SettingName& name,
-                               const SettingValue& value) {
-  return configuration.sets_only_password(name) ? configuration.with_own_password(value)
-                                                : value_in(configuration.values, name);
-}
-
-// A group's master shares the edit of a shared setting, so the entry must stay until then.
-void note_edits(KeptSettings& kept, const Configuration& configuration, bool is_in_group) {
-  for (auto& [name, entry] : kept.entries) {
-    if (configuration.is_of_flag(name)) continue;
-    if (!is_edited_in(configuration, name, entry)) {
-      entry.basis = basis_in(configuration, name);
-      continue;
-    }
-    if (!entry.is_outranked()) entry.basis.insert(0, KeptSetting::kEditedMark);
-    if (is_in_group) continue;
-    entry.value = value_after_edits(configuration, name, entry);
-    if (entry.value != value_in(configuration.values, name))
-      entry.basis = basis_in(configuration, name);
-  }
-  std::erase_if(kept.entries, [&](const auto& named) {
-    return named.second.is_outranked() &&
-           !(is_in_group && named.first.runtime() == Runtime::kShared);
+// Replaces settings.kept atomically. It writes and syncs a temporary file, calls `before_rename`,
+// and renames. If `before_rename` fails, the old file stays, and that error is returned.
+Status write_kept_file(const std::string& path, const KeptSettings& kept,
+                       const std::function<Status()>& before_rename = nullptr) {
+  const std::string text = kept.text();
+  if (text.size() > kKeptSettingsBytesMax)
+    return Error{"ERR the kept settings would be larger than 64 MiB"};
+  Status went_on = Ok{};
+  int error = replace_file(AT_FDCWD, path, path + ".new", kKeptFileMode, [&](int file) {
+    if (fchmod(file, kKeptFileMode) != 0 || !write_all(file, text) || fsync(file) != 0)
+      return errno;
+    if (before_rename) went_on = before_rename();
+    return went_on.ok() ? 0 : ECANCELED;
   });
-}
-
-// A member that only votes holds no keys, and may lack what a map needs.
-bool is_for_member(const SettingName& name, bool only_votes) {
-  return !only_votes || name.kind != SettingKind::kMap;
-}
-
-// The map of `after` has other protected fields than that of `before`.
-bool changes_protected_field(const SettingName& name, const Options& before,
-                             const SettingValue& after) {
-  Options changed;
-  if (name.kind != SettingKind::kMap || !after || !set_value(changed, name, after).ok())
-    return false;
-  const MapDefinition none, *const known = find_map(before, name.name);
-  return std::ranges::any_of(map_fields(), [&](const MapField& field) {
-    return field.guarded && field.text(changed.maps[0]) != field.text(known ? *known : none);
-  });
-}
-
-void forget_old_deletions(KeptSettings& kept, const Configuration& configuration) {
-  std::map<uint64_t, SettingName> by_stamp;
-  for (const auto& [name, entry] : kept.entries) {
-    if (!entry.value && !configuration.entry(name)) by_stamp.emplace(entry.stamp, name);
-  }
-  for (; by_stamp.size() > kKeptDeletionsMax; by_stamp.erase(by_stamp.begin()))
-    kept.entries.erase(by_stamp.begin()->second);
-}
-
-// Whether a master may have dropped this deletion for its age. Its stamp is 0 once a member has
-// held on to it.
-bool is_old_deletion(const KeptSetting& entry, const KeptSettings& kept) {
-  const auto is_newer_deletion = [&](const auto& named) {
-    return !named.second.value && named.second.stamp > entry.stamp;
-  };
-  return !entry.value && (entry.stamp == 0 ||
-                          std::cmp_greater(std::ranges::count_if(kept.entries, is_newer_deletion),
-                                           kKeptDeletionsMax / 2));
-}
-
-uint64_t highest_stamp(const KeptSettings& kept) {
-  uint64_t stamp = 0;
-  for (const auto& [name, entry] : kept.entries) stamp = std::max(stamp, entry.stamp);
-  return stamp;
-}
-
-// Returns the kept settings that a start is to apply. It notes why it leaves others out.
-SettingValues values_at_start(LedgerStart& start, const Configuration& configuration,
-                              const Options& options, std::vector<std::string>& notes) {
-  SettingValues values;
-  for (const auto& [name, entry] : start.kept.entries) {
-    if (name.runtime() < Runtime::kLocal || !is_for_member(name, options.failover_vote_only))
-      continue;
-    if (configuration.is_of_flag(name)) {
-      values[name] = value_beside_flag(configuration, name, entry.value);
-      if (values[name] != entry.value) notes.push_back(flag_warning_of(name));
-    } else if (entry.is_forbidden && !entry.is_outranked()) {
-      start.unapplied[name] = kNeedsProtectedConfigs;
-    } else {
-      values[name] = value_after_edits(configuration, name, entry);
-    }
-  }
-  return values;
+  RETURN_IF_ERROR(went_on);
+  if (error == 0) error = sync_parent(path);
+  if (error == 0) return Ok{};
+  return Error{"ERR cannot save " + printable(path) + ": " + strerror(error)};
 }
 
 }  // namespace
 
-// ---- The start
+// ---- Startup
 
 Result<LedgerStart> LedgerStart::load(const Configuration& configuration, Options& options,
                                       acl::UserList& users, std::vector<std::string>& notes) {
-  const bool loads = std::exchange(options.load_kept_settings, true);  // for CONFIG REWRITE
+  // --load-kept-settings no is for one start only. Reset it, so CONFIG REWRITE does not save it.
+  const bool loads = std::exchange(options.load_kept_settings, true);
   LedgerStart start{kept_file_of(options), options.keep_settings, options.keep_settings && !loads};
   if (!start.keeps && access(start.path.c_str(), F_OK) == 0) {
     notes.push_back("keep-settings is no, so " + start.path +
@@ -171,18 +70,17 @@ Result<LedgerStart> LedgerStart::load(const Configuration& configuration, Option
   if (!start.keeps || !loads) return start;
   Result<KeptSettings> kept = read_kept_file(start.path);
   RETURN_IF_ERROR(kept);
-  start.kept = std::move(*kept);
-  note_edits(start.kept, configuration, options.has_failover_group());
+  LedgerStep step = step_for_start(std::move(*kept), configuration, options, notes);
+  start.state = std::move(step.next);
 
   const acl::Catalog catalog = catalog_of(command_table());
   const acl::RuleContext context = rule_context_of(catalog, options);
   SettingsDraft draft{std::move(options), std::move(users)};
   const auto take = [&](const SettingValues& values) { return draft.take(values, context); };
-  start.unapplied.merge(
-      apply_most(values_at_start(start, configuration, draft.options, notes), take));
+  start.state.failed.merge(apply_most(step.changes, take));
   options = std::move(draft.options);
   users = std::move(draft.users);
-  for (const auto& [name, error] : start.unapplied) {
+  for (const auto& [name, error] : start.state.failed) {
     const bool is_unknown = name.kind == SettingKind::kOption && name.option() == nullptr;
     if (!options.has_failover_group() && !is_unknown) {
       return Error{"the kept " + name.shown() + " does not fit the configuration: " + error +
@@ -206,22 +104,20 @@ Ledger::Ledger(Server& server, ConfigFiles& files, LedgerStart start)
       path_(std::move(start.path)),
       keeps_(start.keeps),
       discards_file_(start.discards_file),
-      is_in_group_(server.options.current().has_failover_group()),
-      only_votes_(server.options.current().failover_vote_only),
-      unapplied_(std::move(start.unapplied)) {
+      context_{server.options.current().has_failover_group(),
+               server.options.current().failover_vote_only},
+      state_(std::move(start.state)) {
   if (!keeps_) return;
-  configuration_ = files.adopted();
-  server_.settings.unapplied.store(unapplied().size());
-  publish(std::move(start.kept));
+  context_.adopted = files.adopted();
+  publish(state());
 }
 
-// The start may have dropped settings whose entries were edited. They must not return if the edit
-// is undone.
+// Schedules a rewrite of settings.kept if a config file edit overrode a saved value at startup. The
+// rewrite removes the old value, which would otherwise return if the user undid the edit.
 Status Ledger::open() {
   if (!keeps_ || access(path_.c_str(), F_OK) != 0) return Ok{};
   if (discards_file_) {
-    log::warning("config", "this start ignores the kept settings, and moves them to %s.old",
-                 path_.c_str());
+    log::warning("config", "this start ignores the kept settings, and moves them to {}.old", path_);
     return rename_durably(path_, path_ + ".old");
   }
   Result<KeptSettings> saved = read_kept_file(path_);
@@ -231,289 +127,180 @@ Status Ledger::open() {
 
 // ---- The state
 
+LedgerState Ledger::state() const {
+  const MutexLock lock(mutex_);
+  return state_;
+}
+
 KeptSettings Ledger::kept() const {
   const MutexLock lock(mutex_);
-  return kept_;
+  return state_.kept;
+}
+
+SettingsVersion Ledger::version() const {
+  const MutexLock lock(mutex_);
+  return state_.kept.version;
 }
 
 SettingErrors Ledger::unapplied() const {
   const MutexLock lock(mutex_);
-  return unapplied_;
+  return state_.failed;
 }
 
 std::string Ledger::directory() const { return parent_of(path_); }
-
-bool Ledger::is_shared(const SettingName& name) const {
-  return is_in_group_ && name.runtime() == Runtime::kShared;
-}
 
 SettingsDraft Ledger::draft_now() const {
   const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kSettings);
   return {server_.options.current(), server_.users.all()};
 }
 
-acl::RuleContext Ledger::rule_context(const Options& options) const {
-  return server_.users.rule_context(options);
+// ---- The commit path
+
+Status Ledger::commit_step(LedgerStep step, SaveRule rule, uint64_t asking_id) {
+  const bool saves_afterwards = rule == SaveRule::kBestEffort && step.next.kept != kept();
+  if (rule == SaveRule::kAllOrNothing) RETURN_IF_ERROR(save_and_apply(step, asking_id));
+  for (const auto& [name, value] : step.changes) {
+    if (!step.next.kept.entries.contains(name)) continue;
+    if (const auto warning = flag_warning(context_.adopted, name, value))
+      log::warning("config", "{}", *warning);
+  }
+  adopt_overridden(std::move(step.changes));
+  publish(std::move(step.next));
+  return saves_afterwards ? save() : Ok{};
 }
 
-void Ledger::publish(KeptSettings kept) {
-  const Sha1 sum = sha1(kept.version.text());
-  server_.settings.fingerprint.store(load_as<uint64_t>(reinterpret_cast<const char*>(sum.data())));
-  server_.settings.kept.store(kept.entries.size());
-  const MutexLock lock(mutex_);
-  kept_ = std::move(kept);
-}
-
-SettingsVersion Ledger::version() const {
-  const MutexLock lock(mutex_);
-  return kept_.version;
+// Writes and syncs a new settings.kept, applies the changes, and then renames the file into place.
+// If the rename or the sync of the directory fails, it undoes the changes.
+Status Ledger::save_and_apply(const LedgerStep& step, uint64_t asking_id) {
+  const SettingsDraft draft = draft_now();
+  const SettingValues before = values_of(draft.options, draft.users);
+  bool is_applied = false;
+  Status saved = write_kept_file(path_, step.next.kept, [&] {
+    Status applied = put_into_force(server_, step.changes, asking_id);
+    is_applied = applied.ok();
+    return applied;
+  });
+  if (saved.ok()) {
+    is_unsaved_ = false;
+  } else if (is_applied) {  // The rename or the sync failed, so the file's content is unknown.
+    SettingValues undone;
+    for (const auto& [name, value] : step.changes) undone[name] = value_in(before, name);
+    static_cast<void>(put_into_force(server_, undone, asking_id));
+    is_unsaved_ = true;
+  }
+  return saved;
 }
 
 Status Ledger::save() {
   Status saved = write_kept_file(path_, kept());
   if (!saved.ok() && !is_unsaved_)
-    log::warning("config", "%s. It is tried again", cause_in_reply(saved.error()).c_str());
+    log::warning("config", "{}. It is tried again", cause_in_reply(saved.error()));
   is_unsaved_ = !saved.ok();
   return saved;
 }
 
-// An empty error says that the setting has not been tried yet.
-void Ledger::set_unapplied(SettingErrors errors) {
-  const SettingErrors known = unapplied();
-  for (const auto& [name, error] : errors) {
-    if (!error.empty() && (!known.contains(name) || known.at(name) != error))
-      log::warning("config", "the kept %s is not in force: %s", name.shown().c_str(),
-                   error.c_str());
+// A command wins over an earlier config file edit of the same setting that was not reloaded yet.
+// This marks such edits as accepted, so that a later CONFIG RELOAD does not apply them.
+void Ledger::adopt_overridden(SettingValues changes) {
+  std::erase_if(changes,
+                [this](const auto& change) { return !context_.overrides_edit(change.first); });
+  if (changes.empty()) return;
+  for (const auto& [name, value] : changes) {
+    const SettingValue before = value_in(context_.adopted.values, name);
+    if (value == value_after_edit(name, before, value_in(context_.on_disk->values, name), value))
+      continue;
+    log::warning("config", "a command has changed {}, so its earlier edit in the file is ignored",
+                 name.shown());
   }
-  const auto has_failed = [](const auto& each) { return !each.second.empty(); };
-  server_.settings.unapplied.store(
-      static_cast<uint64_t>(std::ranges::count_if(errors, has_failed)));
+  files_.adopt(*context_.on_disk, changes);
+}
+
+// Makes `next` the state that all threads see, and logs its new errors.
+void Ledger::publish(LedgerState next) {
+  const LedgerState before = state();
+  check_transition(before, next, context_);
+  for (const auto& [name, error] : next.failed) {
+    if (!before.failed.contains(name) || before.failed.at(name) != error)
+      log::warning("config", "the kept {} is not in force: {}", name.shown(), error);
+  }
+  const Sha1 sum = sha1(next.kept.version.text());
+  server_.settings.fingerprint.store(load_as<uint64_t>(reinterpret_cast<const char*>(sum.data())));
+  server_.settings.kept.store(next.kept.entries.size());
+  server_.settings.unapplied.store(next.failed.size());
   const MutexLock lock(mutex_);
-  unapplied_ = std::move(errors);
+  state_ = std::move(next);
 }
 
 // ---- Changes that begin at this server
 
-// A shared setting is recorded even if the files agree, since those of other members may not.
+void Ledger::look_at_files() {
+  Result<Configuration> read = files_.read();
+  context_.on_disk = read.ok() ? std::optional(std::move(*read)) : std::nullopt;
+}
+
 KeptSettings Ledger::with_changes(const SettingValues& changes, const SettingsAsker& asker) const {
-  const KeptSettings before = kept();
-  const Options in_force = draft_now().options;
-  KeptSettings next = before;
-  uint64_t stamp = highest_stamp(before);
-  for (const auto& [name, value] : changes) {
-    if (name.runtime() < Runtime::kLocal) continue;
-    const Configuration& files = overrides_edit(name) ? *on_disk_ : configuration_;
-    const std::string basis = basis_in(files, name);
-    if (!is_shared(name) && !files.is_of_flag(name) && value == value_in(files.values, name)) {
-      next.entries.erase(name);
-      continue;
-    }
-    const auto [at, is_new] = next.entries.try_emplace(name);
-    KeptSetting& entry = at->second;
-    if (!is_new && entry.value == value && entry.basis == basis) continue;
-    const bool is_by_local_client = changes_protected_field(name, in_force, value)
-                                        ? asker.is_local
-                                        : is_new || entry.is_by_local_client;
-    entry = {value, ++stamp, is_by_local_client, false, basis};
-  }
-  forget_old_deletions(next, configuration_);
-  return with_next_version(std::move(next));
+  return after_changes(kept(), context_, changes, draft_now().options, asker.is_local);
 }
 
 KeptSettings Ledger::without(KeptSettings next, const SettingName& name) const {
-  next.entries.erase(name);
-  return with_next_version(std::move(next));
+  return after_removal(kept(), context_, std::move(next), name);
 }
 
 KeptSettings Ledger::with_renewed_deletion(const SettingName& name) const {
-  KeptSettings next = kept();
-  KeptSetting& entry = next.entries.at(name);
-  if (is_old_deletion(entry, next)) entry.stamp = highest_stamp(next) + 1;
-  return with_next_version(std::move(next));
-}
-
-void Ledger::look_at_files() {
-  Result<Configuration> read = files_.read();
-  on_disk_ = read.ok() ? std::optional(std::move(*read)) : std::nullopt;
-}
-
-// A change outranks an earlier edit that no reload has applied. But a removed user is still to be
-// revoked, and a new requirepass fits any rules.
-bool Ledger::overrides_edit(const SettingName& name) const {
-  return on_disk_ && name.runtime() >= Runtime::kLocal &&
-         on_disk_->entry(name) != configuration_.entry(name) &&
-         (name.kind != SettingKind::kUser || on_disk_->entry(name)) &&
-         !on_disk_->sets_only_password(name);
-}
-
-// No later reload applies the edits that these changes override.
-void Ledger::adopt_overridden(SettingValues changes) {
-  std::erase_if(changes, [this](const auto& change) { return !overrides_edit(change.first); });
-  if (changes.empty()) return;
-  for (const auto& [name, value] : changes) {
-    const SettingValue before = value_in(configuration_.values, name);
-    if (value == value_after_edit(name, before, value_in(on_disk_->values, name), value)) continue;
-    log::warning("config", "a command has changed %s, so its earlier edit in the file is ignored",
-                 name.shown().c_str());
-  }
-  files_.adopt(*on_disk_, changes);
-}
-
-// In a group the version stands for the shared settings alone.
-KeptSettings Ledger::with_next_version(KeptSettings next) const {
-  const KeptSettings before = kept();
-  if (is_in_group_ ? next.shared_part() != before.shared_part() : next != before)
-    next.version.serial++;
-  return next;
+  return after_renewal(kept(), context_, name);
 }
 
 Status Ledger::commit(KeptSettings next, const SettingValues& changes, uint64_t asking_id) {
   if (next == kept() && !is_unsaved_) return put_into_force(server_, changes, asking_id);
-  const SettingsDraft draft = draft_now();
-  const SettingValues before = values_of(draft.options, draft.users);
-  bool is_applied = false;
-  Status saved = write_kept_file(path_, next, [&] {
-    Status applied = put_into_force(server_, changes, asking_id);
-    is_applied = applied.ok();
-    return applied;
-  });
-  if (!saved.ok() && is_applied) {  // The file may have either content now.
-    SettingValues undone;
-    for (const auto& [name, value] : changes) undone[name] = value_in(before, name);
-    static_cast<void>(put_into_force(server_, undone, asking_id));
-    is_unsaved_ = true;
-  }
-  RETURN_IF_ERROR(saved);
-  is_unsaved_ = false;
-  SettingErrors errors = unapplied();
-  for (const auto& [name, value] : changes) {
-    errors.erase(name);
-    if (next.entries.contains(name)) warn_of_flag(name, value);
-  }
-  adopt_overridden(changes);
-  publish(std::move(next));
-  set_unapplied(std::move(errors));
-  return Ok{};
+  return commit_step(step_for_command(state(), std::move(next), changes), SaveRule::kAllOrNothing,
+                     asking_id);
 }
 
-void Ledger::warn_of_flag(const SettingName& name, const SettingValue& value) const {
-  if (configuration_.is_of_flag(name) && value != value_beside_flag(configuration_, name, value))
-    log::warning("config", "%s", flag_warning_of(name).c_str());
-}
-
-// ---- Changes that come from another member
-
-// This server's own files may give a map the same fields anyway.
-bool Ledger::permits(const SettingName& name, const KeptSetting& entry,
-                     const Options& in_force) const {
-  if (allows(in_force.enable_protected_configs, entry.is_by_local_client) ||
-      !changes_protected_field(name, in_force, entry.value))
-    return true;
-  Options of_files;
-  return set_value(of_files, name, configuration_.entry(name)).ok() &&
-         !changes_protected_field(name, of_files, entry.value);
-}
+// ---- Changes that come from another member of the failover group
 
 Status Ledger::check(const KeptSettings& proposed) const {
   SettingsDraft draft = draft_now();
-  SettingValues changes;
-  for (const auto& [name, entry] : proposed.entries) {
-    if (!is_shared(name) || !is_for_member(name, only_votes_)) continue;
-    if (!permits(name, entry, draft.options))
-      return Error{"ERR " + name.shown() + ": " + kNeedsProtectedConfigs};
-    changes[name] = entry.value;
-  }
-  return draft.take(changes, rule_context(draft.options));
+  Result<SettingValues> changes = permitted_values(proposed, context_, draft.options);
+  RETURN_IF_ERROR(changes);
+  return draft.take(*changes, server_.users.rule_context(draft.options));
 }
 
 Status Ledger::receive(const KeptSettings& shared) {
-  const KeptSettings before = kept();
   const Options in_force = draft_now().options;
-  KeptSettings next = shared.shared_part();
-  SettingErrors pending = unapplied();
-  SettingValues changes;
   look_at_files();
-  for (auto& [name, entry] : next.entries) {
-    const auto known = before.entries.find(name);
-    if (known != before.entries.end() && known->second.is_same_change(entry)) {
-      entry = known->second;
-      continue;
-    }
-    changes[name] = entry.value;
-    entry.basis = basis_in(overrides_edit(name) ? *on_disk_ : configuration_, name);
-    entry.is_forbidden = !permits(name, entry, in_force);
-    pending[name].clear();
-    warn_of_flag(name, entry.value);
-  }
-  for (const auto& [name, entry] : before.entries) {
-    if (!is_shared(name)) next.entries.emplace(name, entry);
-    if (next.entries.contains(name)) continue;
-    if (before.version.epoch > 0 && configuration_.entry(name) && is_old_deletion(entry, shared)) {
-      next.entries[name] = {.basis = entry.basis};  // These files would bring it back.
-    } else {
-      pending[name].clear();
-    }
-  }
-  adopt_overridden(std::move(changes));
-  publish(std::move(next));
-  set_unapplied(std::move(pending));
-  Status saved = save();
+  Status saved =
+      commit_step(step_for_received(state(), context_, shared, in_force), SaveRule::kBestEffort);
   apply_pending();
   return saved;
 }
 
 void Ledger::apply_pending() {
-  const SettingErrors pending = unapplied();
-  if (pending.empty()) return;
-  const Options in_force = draft_now().options;
-  KeptSettings next = kept();
-  SettingValues changes;
-  SettingErrors errors;
-  for (const auto& [name, error] : pending) {
-    if (!is_for_member(name, only_votes_)) continue;
-    const auto named = next.entries.find(name);
-    if (named == next.entries.end()) {
-      if (configuration_.values.contains(name) || name.kind != SettingKind::kOption)
-        changes[name] = value_in(configuration_.values, name);
-      continue;
-    }
-    KeptSetting& entry = named->second;
-    entry.is_forbidden =
-        entry.is_forbidden && !entry.is_outranked() && !permits(name, entry, in_force);
-    if (entry.is_forbidden) errors[name] = kNeedsProtectedConfigs;
-    if (!entry.is_forbidden) changes[name] = value_after_edits(configuration_, name, entry);
-  }
+  const LedgerState before = state();
+  if (before.untried.empty() && before.failed.empty()) return;
+  auto [next, changes] = step_for_pending(before, context_, draft_now().options);
   const auto apply = [this](const SettingValues& values) -> Status {
-    SettingsDraft draft = draft_now();  // A check stops no client, unlike a try.
-    RETURN_IF_ERROR(draft.take(values, rule_context(draft.options)));
+    SettingsDraft draft = draft_now();  // Validate first, since applying locks all shards.
+    RETURN_IF_ERROR(draft.take(values, server_.users.rule_context(draft.options)));
     return put_into_force(server_, values);
   };
-  errors.merge(apply_most(changes, apply));
-  set_unapplied(std::move(errors));
-  replace(std::move(next));
+  next.failed.merge(apply_most(changes, apply));
+  static_cast<void>(commit_step({std::move(next)}, SaveRule::kBestEffort));
 }
 
 // ---- Upkeep
 
-void Ledger::replace(KeptSettings next) {
-  if (next == kept()) return;
-  publish(std::move(next));
-  static_cast<void>(save());
-}
-
 void Ledger::follow_files() {
-  on_disk_.reset();
+  context_.on_disk.reset();
   const uint64_t generation = files_.generation();
   if (!keeps_ || std::exchange(generation_, generation) == generation) return;
-  configuration_ = files_.adopted();
-  KeptSettings next = kept();
-  note_edits(next, configuration_, is_in_group_);
-  replace(std::move(next));
+  context_.adopted = files_.adopted();
+  LedgerState next = state();
+  next.kept = after_edits(std::move(next.kept), context_.adopted, context_.is_in_group);
+  static_cast<void>(commit_step({std::move(next)}, SaveRule::kBestEffort));
 }
 
 SettingValues Ledger::values_under(const Configuration& newer) const {
-  KeptSettings next = kept();
-  note_edits(next, newer, is_in_group_);
+  const KeptSettings next = after_edits(kept(), newer, context_.is_in_group);
   SettingValues values;
   for (const auto& [name, entry] : next.entries) {
     if (name.kind != SettingKind::kMap && !newer.is_of_flag(name))
@@ -525,8 +312,8 @@ SettingValues Ledger::values_under(const Configuration& newer) const {
 SettingValues Ledger::edited_shared() const {
   SettingValues values;
   const MutexLock lock(mutex_);
-  for (const auto& [name, entry] : kept_.entries) {
-    if (entry.is_outranked()) values[name] = value_after_edits(configuration_, name, entry);
+  for (const auto& [name, entry] : state_.kept.entries) {
+    if (entry.is_outranked()) values[name] = value_after_edits(context_.adopted, name, entry);
   }
   return values;
 }

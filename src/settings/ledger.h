@@ -1,36 +1,33 @@
-// The ledger holds the kept settings of this server, and their file. It knows which of them the
-// configuration outranks, and which are not in force yet. README.md has the rules.
+// The Ledger manages the file settings.kept, which saves the settings that commands like CONFIG SET
+// have changed. It tracks which saved values a later config file edit overrides, and which are not
+// applied yet. ledger_state.h computes each new state. README.md has the rules.
 //
 // Owner: the thread of SettingsKeeper. Any thread may call kept(), version() and unapplied().
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/mutex.h"
-#include "config/kept_settings.h"
-#include "settings/apply.h"
-#include "settings/configuration.h"
+#include "settings/ledger_state.h"
 
 namespace cobnut {
 
-// What a start has found.
+// The settings that the server has loaded from the file settings.kept at startup.
 struct LedgerStart {
-  // Reads the kept settings, and lays them over the options and the users. It appends its warnings
-  // to `notes`. REQUIRES: the options have their absolute `dir`.
+  // Reads settings.kept, and applies its values to `options` and `users`. It appends its warnings
+  // to `notes`. REQUIRES: `options.dir` is absolute.
   static Result<LedgerStart> load(const Configuration& configuration, Options& options,
                                   acl::UserList& users, std::vector<std::string>& notes);
 
   std::string path;
   bool keeps = false;
-  bool discards_file = false;  // load-kept-settings no
-  KeptSettings kept;
-  SettingErrors unapplied;
+  bool discards_file = false;  // started with --load-kept-settings no, so move settings.kept aside
+  LedgerState state;
 };
 
-// Whether a start could read the file of kept settings, and write it.
+// Checks that a server with these options could read and write settings.kept at startup.
 Status check_kept_settings(const Options& options);
 
 // The client that has asked for a change.
@@ -42,66 +39,75 @@ struct SettingsAsker {
 class Ledger {
  public:
   Ledger(Server& server, ConfigFiles& files, LedgerStart start);
-  Status open();  // Call it once the server listens, so that a second server changes no file.
+  // Finishes startup: notes whether settings.kept needs a rewrite, or moves it aside if it is to be
+  // ignored. Call it after binding the port, so that a second server cannot touch the file.
+  Status open();
 
   KeptSettings kept() const;
   SettingsVersion version() const;
   SettingErrors unapplied() const;
   bool is_saved() const { return !is_unsaved_; }
-  std::string directory() const;                  // the `dir` of the start
-  bool is_shared(const SettingName& name) const;  // It is false outside of a group.
+  std::string directory() const;  // the `dir` that the server has started with
+  bool is_shared(const SettingName& name) const { return context_.is_shared(name); }
   SettingsDraft draft_now() const;
-  acl::RuleContext rule_context(const Options& options) const;
 
   // -- Changes that begin at this server
-  void look_at_files();  // Call it before a command's change, which outranks earlier edits.
-  // These return the next state, and change nothing yet.
+  void look_at_files();  // Rereads the config files. Call it before a command changes a setting.
+  // The next three functions return a changed copy of the settings in settings.kept. They do not
+  // save or apply it. Pass the copy to commit() for that.
   KeptSettings with_changes(const SettingValues& changes, const SettingsAsker& asker) const;
   KeptSettings without(KeptSettings next, const SettingName& name) const;
-  // Other members hold on to an old deletion. So it gets a new stamp before it is forgotten.
+  // Makes the tombstone of a deleted user or map the newest entry, if it is old enough to be
+  // pruned. Commit the result before a command removes that tombstone. The other members then see a
+  // deliberate removal, and drop their copy. If they took it for pruning, they might keep theirs.
   KeptSettings with_renewed_deletion(const SettingName& name) const;
-  // Saves that state, and puts the changes into force. After an error neither has happened.
+  // Saves `next` in settings.kept, and applies `changes` to the server. An error changes nothing.
   Status commit(KeptSettings next, const SettingValues& changes, uint64_t asking_id);
 
-  // -- Changes that come from another member
-  // Says whether this member could apply the entries of `proposed`.
+  // -- Changes that come from another member of the failover group
+  // Checks that this server could apply the settings that the master proposes.
   Status check(const KeptSettings& proposed) const;
-  // Replaces the shared settings. They come into force even if they cannot be saved.
+  // Replaces the group-wide settings with `shared`, and applies them even if saving them fails.
   Status receive(const KeptSettings& shared);
 
   // -- Upkeep
-  // Lets edited entries of the files outrank their kept settings.
+  // Updates settings.kept after a reload, since edits of the config files override saved values.
   void follow_files();
-  // Returns the values that the kept users and options would have with these files.
+  // Returns the users and options in settings.kept, after applying the config edits in `newer`.
   SettingValues values_under(const Configuration& newer) const;
-  // Returns the files' values of the shared settings that they outrank.
+  // Returns the group-wide settings that were edited in the config files, for the master to send.
   SettingValues edited_shared() const;
-  void retry();  // Tries again what could not be saved or applied.
+  void retry();  // Retries a failed save, and the settings that could not be applied.
 
  private:
-  KeptSettings with_next_version(KeptSettings next) const;
-  bool overrides_edit(const SettingName& name) const;
-  void adopt_overridden(SettingValues changes);
-  void warn_of_flag(const SettingName& name, const SettingValue& value) const;
-  bool permits(const SettingName& name, const KeptSetting& entry, const Options& in_force) const;
-  void apply_pending();
-  void publish(KeptSettings kept);
-  void replace(KeptSettings next);
+  // Says what commit_step() does if settings.kept cannot be written.
+  enum class SaveRule : uint8_t {
+    // The step fails and changes nothing. Commands use this rule. It is the only rule under which
+    // commit_step() itself applies LedgerStep::changes to the server.
+    kAllOrNothing,
+    // The state changes anyway, and retry() saves it later. This is for changes that come from the
+    // master or a config file, since a full disk must not keep a revoked password valid.
+    kBestEffort,
+  };
+
+  LedgerState state() const;
+  Status commit_step(LedgerStep step, SaveRule rule, uint64_t asking_id = 0);
+  Status save_and_apply(const LedgerStep& step, uint64_t asking_id);
   Status save();
-  void set_unapplied(SettingErrors errors);
+  void adopt_overridden(SettingValues changes);
+  void publish(LedgerState next);
+  void apply_pending();
 
   Server& server_;
   ConfigFiles& files_;
   const std::string path_;
-  const bool keeps_, discards_file_, is_in_group_, only_votes_;
-  Configuration configuration_;           // files_.adopted(), as follow_files() has last seen it
-  std::optional<Configuration> on_disk_;  // what look_at_files() has read in this job
-  uint64_t generation_ = 0;
-  bool is_unsaved_ = false;
+  const bool keeps_, discards_file_;
+  LedgerContext context_;
+  uint64_t generation_ = 0;  // detects changes of files_; see ConfigFiles::generation()
+  bool is_unsaved_ = false;  // settings.kept on disk may differ from state_.kept.
 
   mutable Mutex mutex_;
-  KeptSettings kept_ GUARDED_BY(mutex_);
-  SettingErrors unapplied_ GUARDED_BY(mutex_);
+  LedgerState state_ GUARDED_BY(mutex_);
 };
 
 }  // namespace cobnut

@@ -25,7 +25,7 @@ bool are_pairs_kept(const Server& server, std::span<const ConfigPair> pairs) {
          });
 }
 
-// Returns the options that the pairs have set.
+// Sets the name-value `pairs` in `options`, and returns the names of the options that it has set.
 Result<std::set<SettingName>> set_pairs(Options& options, std::span<const ConfigPair> pairs,
                                         bool is_local_client) {
   RETURN_IF_ERROR(
@@ -40,8 +40,7 @@ Result<std::set<SettingName>> set_pairs(Options& options, std::span<const Config
 void warn_without_effect(const Options& before, const Options& after,
                          std::span<const ConfigPair> pairs) {
   const std::string ignored = newly_without_effect(before, after, pairs);
-  if (!ignored.empty())
-    log::warning("config", "CONFIG SET without effect here: %s", ignored.c_str());
+  if (!ignored.empty()) log::warning("config", "CONFIG SET without effect here: {}", ignored);
 }
 
 void set_and_keep(Context& cx, Args args, std::span<const ConfigPair> pairs) {
@@ -59,7 +58,7 @@ void set_and_keep(Context& cx, Args args, std::span<const ConfigPair> pairs) {
 
 }  // namespace
 
-// The AOF moves with `dir`. While data are read that is refused, at once.
+// Changing `dir` moves the AOF, so it needs all shard locks. During loading it is refused anyway.
 bool needs_shards_to_set(const Server& server, std::span<const ConfigPair> pairs) {
   const auto needs_shards = [&](const Option& option) {
     return concerns_shards(option) || (option.name == "dir" && server.lifecycle.has_data());

@@ -1,4 +1,4 @@
-// What CONFIG SET does, also under its other names.
+// Implements CONFIG SET and its aliases.
 #pragma once
 
 #include <span>
@@ -10,7 +10,7 @@ namespace cobnut {
 
 struct Server;
 
-// Whether set_options() must be called with all shards held.
+// Whether the caller of set_options() must hold all shard locks for these options.
 bool needs_shards_to_set(const Server& server, std::span<const ConfigPair> pairs);
 
 // Sets all of these options or none, and replies. REQUIRES: the command runs on its client's loop.

@@ -52,7 +52,7 @@ bool may_see_setting(Users& users, const acl::User& viewer, SettingKind kind) {
   return users.may_run(viewer, {kCommands[static_cast<size_t>(kind)]});
 }
 
-// A file that cannot be read has none. A reload would say what is wrong with it.
+// Returns the config file edits that the server does not use yet, or none if a file is unreadable.
 SettingValues unapplied_edits(const ConfigFiles& files, const SettingValues& in_force) {
   Result<Configuration> newer = files.read();
   SettingValues edits = newer.ok() ? files.adopted().edits_in(*newer) : SettingValues();
@@ -80,7 +80,8 @@ std::vector<SettingOrigin> origins_of_settings(Server& server, const acl::User& 
   SettingErrors problems = keeper.ledger().unapplied();
   SettingValues in_force = values_of(server.options.current(), server.users.all());
   const SettingName dir{SettingKind::kOption, "dir"};
-  if (in_force[dir] == keeper.ledger().directory())  // The start has made it absolute.
+  // Startup has made `dir` absolute. Show it as configured, so that it does not look changed.
+  if (in_force[dir] == keeper.ledger().directory())
     in_force[dir] = value_in(configuration.values, dir);
 
   const acl::UserList first_users = {

@@ -1,4 +1,5 @@
-// Shows where the settings in force come from. Any thread that may read the options (I21).
+// Shows where the current value of each setting comes from. The caller must be an event loop or
+// hold an OptionsReadGuard, so that CONFIG SET cannot free the options while they are read (I21).
 #pragma once
 
 #include <string>
@@ -11,16 +12,18 @@ namespace cobnut {
 
 struct SettingOrigin {
   SettingName name;
-  std::string value;    // It has no secret. It is "(none)" for a user or a map that is absent.
+  std::string value;    // Secrets are hidden. An absent user or map has "(none)".
   std::string origin;   // "cobnut.toml:12", "stdin:1", "flag", "kept", "shared" or "runtime"
-  std::string problem;  // why its kept value or its edit is not in force, or empty
+  std::string problem;  // why a saved value or a config file edit is not applied, or empty
 };
 
-// Returns each setting that is not a default, as far as this user may see it by other commands.
-// It reads the files, to add those with an edit. REQUIRES: the server has a keeper.
+// Lists the settings that differ from their defaults or have a pending config file edit. It omits
+// what `viewer` may not see, such as the users if `viewer` may not run ACL LIST.
+// REQUIRES: server.settings.keeper is set.
 std::vector<SettingOrigin> origins_of_settings(Server& server, const acl::User& viewer);
 
-// Returns the kept settings as the lines of a redis.conf, with their secrets. REQUIRES: the same.
+// Returns the content of settings.kept as the lines of a redis.conf, with secrets included.
+// REQUIRES: server.settings.keeper is set.
 std::string kept_settings_as_file(const Server& server);
 
 }  // namespace cobnut

@@ -24,9 +24,10 @@ void defer_to_keeper(Context& cx, Args args, SettingsJob job) {
     deferred->post([&home = deferred->home(), &session = deferred->session(), is_new_version,
                     done = std::move(done)](Reply& reply) mutable {
       done.ok() ? (*done)(reply) : reply.error(done.error());
+      // The reply waits until the synchronous replicas have the new settings version (I55).
       if (is_new_version && home.server.cluster.group != nullptr &&
           !home.server.replication.is_replica.load())
-        need_all_changes(session, home.server, kAwaitsBackups);  // I55
+        need_all_changes(session, home.server, kAwaitsBackups);
       if (session.info().has_new_rights()) home.server.users.review(session);
     });
   };
@@ -52,7 +53,8 @@ void keep_change(Context& cx, Args args, SettingsKeeper::Edit edit, DeferredRepl
       });
 }
 
-// An edited user counts as set even if it stays the same, so that its edit is adopted.
+// Applies ACL LOAD to `draft`, and returns the affected users. A user whose line was edited is
+// included even if its rules stay the same, so that the edit no longer counts as pending.
 Result<std::set<SettingName>> take_loaded_users(Server& server, const acl::UserList& loaded,
                                                 SettingsDraft& draft) {
   const Configuration adopted = server.settings.keeper->files().adopted();
@@ -77,18 +79,19 @@ Result<std::set<SettingName>> take_loaded_users(Server& server, const acl::UserL
 
 void warn_of_unshared_change(const Server& server, const SettingName& name) {
   if (server.cluster.group == nullptr || name.runtime() != Runtime::kShared) return;
-  // A user's name may be a password that was typed in the wrong place.
+  // The log omits a user's name, since it may be a password that was typed in the wrong place.
   const std::string shown = name.kind == SettingKind::kUser ? "a user" : name.shown();
   log::warning("config",
-               "the change of %s reaches no other member, and a restart or a failover undoes it: "
+               "the change of {} reaches no other member, and a restart or a failover undoes it: "
                "set keep-settings yes",
-               shown.c_str());
+               shown);
 }
 
 void note_files_in_force(Server& server, const Options& options, const acl::UserList& users) {
   if (server.settings.keeper == nullptr) return;
   server.settings.keeper->files().adopt_equal(values_of(options, users));
-  if (keeps_settings(server)) static_cast<void>(server.settings.keeper->post([] {}));  // wakes it
+  // An empty job wakes the keeper's thread, which then updates settings.kept for the adopted edits.
+  if (keeps_settings(server)) static_cast<void>(server.settings.keeper->post([] {}));
 }
 
 void answer_member(Context& cx, Args args) {

@@ -1,4 +1,5 @@
-// How commands hand their work to SettingsKeeper. REQUIRES: the command runs on its client's loop.
+// Commands like CONFIG SET call these functions to run on the thread that saves settings
+// (SettingsKeeper). REQUIRES: the caller runs on its client's event loop.
 #pragma once
 
 #include <functional>
@@ -8,32 +9,36 @@
 
 namespace cobnut {
 
-// Whether changes of settings go through the keeper. Their commands then need no shard.
+// Whether keep-settings is on, so that changes of settings are saved to disk. A command then hands
+// its change to the thread of SettingsKeeper, and takes no shard lock itself.
 inline bool keeps_settings(const Server& server) {
   return server.settings.keeper != nullptr && server.settings.keeper->keeps();
 }
 
-// Runs `job` on the keeper's thread, while the client waits. The job returns what writes the reply.
+// defer_to_keeper() runs `job` on the thread of SettingsKeeper, while the client waits. The job
+// returns a function that writes the reply.
 using SettingsJob =
     std::function<Result<DeferredReply::Write>(SettingsKeeper&, const SettingsAsker&)>;
 void defer_to_keeper(Context& cx, Args args, SettingsJob job);
 
-// Makes and keeps a change. After it `then` writes the reply, which by default is OK.
-// REQUIRES: keeps_settings()
+// Applies a change of settings, and saves it in settings.kept. Afterwards `then` writes the reply,
+// which by default is OK. REQUIRES: keeps_settings()
 void keep_change(Context& cx, Args args, SettingsKeeper::Edit edit, DeferredReply::Write then = {});
 
-// The edit of ACL LOAD. It applies what was edited in the aclfile, as a reload does, and deletes
-// the users that the file lacks. REQUIRES: keeps_settings()
+// Applies ACL LOAD to `draft`, given the users `loaded` from the aclfile. It merges in the file's
+// edits, and deletes the users that the file lacks. REQUIRES: keeps_settings()
 Result<std::set<SettingName>> take_loaded_users(Server& server, const acl::UserList& loaded,
                                                 SettingsDraft& draft);
 
-// Call it after a change that keep-settings would share, but that was made without that option.
+// Warns that, without keep-settings, this change does not reach the rest of the failover group.
 void warn_of_unshared_change(const Server& server, const SettingName& name);
 
-// Call it after the server has written a file of its configuration, or has read one.
+// Call it after a command like CONFIG REWRITE or ACL SAVE. Values in the config files or aclfile
+// that match the running `options` and `users` then no longer count as edits still to be applied.
 void note_files_in_force(Server& server, const Options& options, const acl::UserList& users);
 
-// The requests of member_link.h. REQUIRES: the first argument begins with kSettingsRequest.
+// Answers a REPLCONF request by which another member of the failover group fetches, checks or sends
+// settings (sharing.h). REQUIRES: the first argument begins with kSettingsRequest.
 void answer_member(Context& cx, Args args);
 
 }  // namespace cobnut

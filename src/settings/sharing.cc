@@ -3,20 +3,27 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/random.h"
 #include "base/text.h"
+#include "peer/blocking_link.h"
+#include "server_state/cluster.h"
+#include "server_state/cluster_secret.h"
+#include "server_state/node_login.h"
 
 namespace cobnut {
 namespace {
 
-// A difference stays in the view for a quarter of a second after it is mended.
+// How long to wait before sending settings again, after a success and after a failure. The cluster
+// bus may take 250 ms to report a member's new version, so a shorter pause would resend needlessly.
 constexpr int64_t kSharingPauseMs = 300, kSharingRetryMs = 1000;
 
 std::string address_of_member(const PeerView& member) {
-  return printable(member.host) + ":" + to_text(member.port != 0 ? member.port : member.tls_port);
+  return formatted("{}:{}", printable(member.host),
+                   member.port != 0 ? member.port : member.tls_port);
 }
 
 std::vector<PeerView> reachable_members(const GroupView& view) {
@@ -27,11 +34,82 @@ std::vector<PeerView> reachable_members(const GroupView& view) {
   return members;
 }
 
-// Its text must be a signed number.
+// Returns the first version of the next epoch. Its random id has 63 bits to fit an int64_t.
 SettingsVersion first_version_after(uint64_t epoch) { return {epoch + 1, 0, secure_random() >> 1}; }
 
 bool has_other_version(const PeerView& member) {
   return std::ranges::count(member.differences, kSharedSettings) > 0;
+}
+
+// ---- One request to another member
+
+struct MemberAnswer {
+  enum class Kind : uint8_t { kAccepts, kRefuses, kSilent } kind;
+  std::string text;  // the reply without its leading +, or else why the request failed
+
+  bool accepts() const { return kind == Kind::kAccepts; }
+};
+
+// The timeout of a request. The wait ends sooner if the cluster bus finds the member unreachable.
+constexpr int64_t kMemberPatienceMs = 5000;
+constexpr size_t kLoginLineBytesMax = 8192;
+// A reply holds the settings in quotes, and escaping may turn each byte into four.
+constexpr size_t kAnswerBytesMax = 4 * kKeptSettingsBytesMax;
+
+ConnectOptions way_to_member(Server& server, const PeerView& member) {
+  const OptionsReadGuard reads(server.options, PublishedOptions::Other::kSettings);
+  const std::shared_ptr<const TlsContext> tls = server.tls.get().replication;
+  return {member.host, member.port_for(tls != nullptr), server.options.current().bind_source_addr,
+          kMemberPatienceMs, tls};
+}
+
+template <typename Words>
+std::optional<std::string> exchange_line(BlockingLink& link, const Words& words, size_t bytes_max) {
+  link.add(std::vector<Bytes>(std::begin(words), std::end(words)));
+  return link.flush() ? link.read_line(bytes_max) : std::nullopt;
+}
+
+MemberAnswer silence() { return {MemberAnswer::Kind::kSilent, "it does not answer"}; }
+MemberAnswer refusal_by_member(Bytes why) {
+  return {MemberAnswer::Kind::kRefuses, printable(why, 1024)};
+}
+
+// Proves to `member` that this server knows the group's secret, and checks the member's proof. The
+// challenge must begin with the member's node id, so the proof cannot be relayed to another node.
+MemberAnswer log_in_at_member(BlockingLink& link, const PeerView& member,
+                              const std::vector<std::string>& keys) {
+  const auto challenge = exchange_line(link, kNodeGreetingWords, kLoginLineBytesMax);
+  if (!challenge) return silence();
+  if (challenge->starts_with("-DENIED") || challenge->starts_with("-ERR max number"))
+    return silence();
+  if (challenge->starts_with('+') && !challenge->starts_with("+" + member.id))
+    return silence();  // The member has lost its data directory, and so has a new node id.
+  if (!challenge->starts_with('+'))
+    return refusal_by_member("it needs version 0.7.0, cluster-secret-file and keep-settings yes");
+  const NodeProofs proofs(keys, Bytes(*challenge).substr(1));
+  const auto proof = exchange_line(link, proofs.request, kLoginLineBytesMax);
+  if (!proof) return silence();
+  if (!proofs.accept(*proof)) return refusal_by_member("it has another cluster-secret-file");
+  return {MemberAnswer::Kind::kAccepts};
+}
+
+// Blocks until the member has answered, or `gives_up` returns true.
+MemberAnswer ask_member(Server& server, const PeerView& member, Bytes request, Bytes argument,
+                        const std::function<bool()>& gives_up) {
+  BlockingLink link([&] {
+    const FailoverGroup::View view = server.cluster.group->view();
+    const PeerView* const now = view->peer_with(member.id);
+    return gives_up() || now == nullptr || !now->is_reachable;
+  });
+  if (link.open(way_to_member(server, member), member.ip) != BlockingLink::Opening::kDone)
+    return silence();
+  MemberAnswer login = log_in_at_member(link, member, server.cluster.cluster->secret()->keys());
+  if (!login.accepts()) return login;
+  const Bytes words[] = {"REPLCONF", request, argument};
+  const std::optional<std::string> line = exchange_line(link, words, kAnswerBytesMax);
+  if (!line) return silence();
+  if (line->starts_with('+')) return {MemberAnswer::Kind::kAccepts, line->substr(1)};
+  return refusal_by_member(Bytes(*line).substr(line->find(' ') + 1));
 }
 
 }  // namespace
@@ -59,8 +137,9 @@ Status Sharing::lead() {
   return Ok{};
 }
 
-// A majority has each acknowledged change, so one of these answers has them all. Settings of the
-// epoch 0 were made outside of the group, and only the first master's count.
+// A new master fetches the settings of a majority of the members, and adopts the newest. Each
+// acknowledged change was saved by a majority, so none is lost. Settings whose version has epoch 0
+// were never shared in a group, so another member's are ignored.
 Status Sharing::begin_epoch(const GroupView& view) {
   KeptSettings newest = ledger_.kept().shared_part();
   size_t answers = 1;
@@ -114,8 +193,9 @@ Status Sharing::check_at_members(const GroupView& view, const KeptSettings& next
   return Error{"NOREPLICAS most members of the group do not answer, so nothing was changed"};
 }
 
-// A successor reads the settings only after this master has lost its lease. So it finds the change
-// if the lease still holds here.
+// Sends the group-wide settings to the other members. Succeeds if a majority has saved them while
+// this master still holds its lease. The next master reads from a majority after that lease has
+// ended. Any two majorities share a member, so the next master finds these settings.
 Status Sharing::spread(const GroupView& view) {
   const std::string text = ledger_.kept().shared_part().text();
   size_t copies = 1;
@@ -125,7 +205,7 @@ Status Sharing::spread(const GroupView& view) {
   return Error{"INDETERMINATE the setting is changed here, but the next master may lack it"};
 }
 
-// Returns true if the member has saved this master's version.
+// Sends the settings `text` to `member`. Returns true if it has saved this master's version.
 bool Sharing::put(const PeerView& member, const std::string& text) {
   const MemberAnswer answer = ask_member(server_, member, kPutSettings, text, gives_up_);
   const auto version = answer.accepts() ? SettingsVersion::of(answer.text) : std::nullopt;
@@ -155,13 +235,14 @@ void Sharing::tick() {
   }
 }
 
-// A member with a higher version has it from another group, or from a master that no majority has
-// heard. This master's settings replace those.
+// Sends this master's settings to each member whose version differs. A member may already have a
+// higher version, from a failed master or another group. This master then begins a higher epoch, so
+// that its own settings win.
 void Sharing::tick_as_master(const GroupView& view) {
   if (const Status leads = lead(); !leads.ok()) {
     const std::string obstacle = cause_in_reply(leads.error());
     if (std::exchange(logged_obstacle_, obstacle) != obstacle)
-      log::warning("config", "shared settings cannot change: %s", obstacle.c_str());
+      log::warning("config", "shared settings cannot change: {}", obstacle);
     next_try_ms_ = monotonic_clock_ms() + kSharingRetryMs;
     return;
   }
@@ -181,8 +262,8 @@ void Sharing::tick_as_master(const GroupView& view) {
   }
 }
 
-// Without a master, any member may have the newest settings. So a candidate has them before it
-// wins.
+// On a replica, fetches newer settings from the master. While there is no master, it fetches from
+// any member, so that the winner of the election already has the newest settings.
 void Sharing::catch_up(const GroupView& view) {
   for (const PeerView& member : reachable_members(view)) {
     if (!has_other_version(member) || (view.master && member.id != view.master_peer()->id))

@@ -1,5 +1,5 @@
-// Keeps the shared settings equal among the members of a failover group. README.md has the rules.
-// Each error is the text of a reply. Owner: the thread of SettingsKeeper.
+// Replicates the group-wide ("shared") settings, such as ACL users, within a failover group.
+// Errors are reply texts. README.md has the rules. Owner: the thread of SettingsKeeper.
 #pragma once
 
 #include <cstdint>
@@ -10,30 +10,44 @@
 #include <utility>
 #include <vector>
 
+#include "server_state/failover_group.h"
 #include "settings/ledger.h"
-#include "settings/member_link.h"
 
 namespace cobnut {
+
+// A member of a failover group sends these requests to another member's client port, each on a new
+// connection. Both sides first prove that they know the group's secret (server_state/node_login.h).
+//
+//   REPLCONF cobnut-settings-get ?        +"text"     the member's shared settings, in quotes
+//   REPLCONF cobnut-settings-check text   +OK         the member could apply the settings in `text`
+//   REPLCONF cobnut-settings-put text     +version    the member has saved this version: that of
+//                                                     `text`, or a later one
+constexpr Bytes kSettingsRequest = "cobnut-settings-";
+constexpr Bytes kGetSettings = "cobnut-settings-get", kCheckSettings = "cobnut-settings-check",
+                kPutSettings = "cobnut-settings-put";
 
 class Sharing {
  public:
   Sharing(Server& server, Ledger& ledger, std::function<bool()> gives_up)
       : server_(server), ledger_(ledger), gives_up_(std::move(gives_up)) {}
 
-  // Call it before a shared change, which must build on the settings that it leaves. It fails
-  // unless this member is the master, and has begun its epoch.
+  // Call it before changing a group-wide setting. It fails unless this server is the master. The
+  // first call after an election also fetches the newest settings from a majority of the members,
+  // and saves them under a new epoch.
   Status lead();
-  // Lets the members check the next state, commits it, and sends it to them. REQUIRES: lead()
+  // Asks the other members to validate the settings `next`, commits them here, and sends them to
+  // those members. REQUIRES: lead() succeeded.
   Status change(KeptSettings next, const SettingValues& changes, uint64_t asking_id);
-  // Mends each difference between this member and the others.
+  // Repairs any difference between the settings of this member and those of the others.
   void tick();
 
-  // -- The requests of other members (member_link.h)
+  // -- The requests of other members
   Status answer_check(Bytes text) const;
   Result<SettingsVersion> answer_put(Bytes text);
 
  private:
-  using Term = std::pair<uint64_t, uint64_t>;  // the role epoch, and the epoch of the election
+  // Identifies one period as master: the count of this server's role changes, and the election.
+  using Term = std::pair<uint64_t, uint64_t>;
 
   Status check_role(const GroupView& view) const;
   Status begin_epoch(const GroupView& view);
@@ -47,10 +61,12 @@ class Sharing {
   Server& server_;
   Ledger& ledger_;
   const std::function<bool()> gives_up_;
-  std::optional<Term> term_;      // in which this member has begun its epoch
-  std::set<std::string> silent_;  // the members that have not answered the last check
-  uint64_t highest_epoch_ = 0;    // that a member has shown in reply to a put
-  int64_t next_try_ms_ = 0;       // tick() asks no member before this monotonic time
+  std::optional<Term> term_;      // the term in which lead() last succeeded
+  std::set<std::string> silent_;  // members that did not answer the check, so spread() skips them
+  // The highest epoch of a newer settings version that a member has reported, or 0. This master
+  // then begins a higher epoch, so that its own settings win.
+  uint64_t highest_epoch_ = 0;
+  int64_t next_try_ms_ = 0;  // tick() asks no member before this monotonic time
   std::string logged_obstacle_;
 };
 

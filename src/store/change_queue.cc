@@ -8,11 +8,11 @@ namespace cobnut::store {
 namespace {
 
 constexpr size_t kBatchBytes = 1 << 20;
-constexpr int64_t kOthersPollMs = 20;  // how often to look while a step waits for another thread
+constexpr int64_t kOthersPollMs = 20;  // the poll interval while a write waits for other writes
 
 }  // namespace
 
-// ---- the steps
+// ---- the pending writes
 
 ChangeQueue::Item ChangeQueue::item_of(const Outbox::Placed& placed, uint32_t shard, bool is_sql) {
   const auto& [key, entry] = *placed.named;
@@ -130,8 +130,8 @@ std::vector<ChangeQueue::Item*> ChangeQueue::items_of(uint64_t unit) {
 
 // ---- write-delay
 
-// Ends the write-delay of the steps up to `order` that this lane waits for. Returns true if that
-// has made further steps due.
+// Makes writes up to sequence number `order` due now, despite write-delay, in each map that the
+// queue lanes_[lane] must wait for. Returns true if that has shortened any delay.
 bool ChangeQueue::hurry_for(size_t lane, uint64_t order) {
   bool has_hurried = false;
   for (size_t other = 0; other < kLanes; other++) {
@@ -143,7 +143,8 @@ bool ChangeQueue::hurry_for(size_t lane, uint64_t order) {
   return has_hurried;
 }
 
-// A step that is due ends the delay of the steps that it waits for.
+// Ends the write-delay of each write that a due write must wait for. For example, when the insert
+// of an order is due, the earlier insert of its customer becomes due too.
 void ChangeQueue::hurry() {
   for (const auto& [unit, items] : requests_) {
     for (const Item* item : items) hurry_for(item->lane(), item->order);
@@ -161,8 +162,8 @@ void ChangeQueue::hurry() {
   }
 }
 
-// Returns true for a delete that still waits for its write-delay. A write of its key may yet turn
-// it into a replacement of the row.
+// Returns true if `item` is a delete whose write-delay has not ended. If a client sets the key
+// again within that delay, the row is replaced instead of deleted.
 bool ChangeQueue::is_young_delete(const Item& item, int64_t now_ms) {
   const int64_t due_ms = item.deleted_ms + maps[item.map].delete_delay_ms;
   const bool deletes = item.kind == OutboxStep::Kind::kDelete || item.has_become_delete;
@@ -171,14 +172,14 @@ bool ChangeQueue::is_young_delete(const Item& item, int64_t now_ms) {
   return true;
 }
 
-// ---- new steps
+// ---- writes that have not failed
 
 bool ChangeQueue::waits_for(const Item& later, const Item& earlier) const {
   return later.previous == earlier.id ||
          (!earlier.is_through && relations.awaited[later.lane()][earlier.lane()]);
 }
 
-// Returns true if neither this step nor a later one of its lane can go.
+// Returns true if neither this write nor a later one of the same map and kind can be sent now.
 bool ChangeQueue::holds_up_lane(const Item& item, const Walk& walk, int64_t now_ms) {
   const MapState& map = maps[item.map];
   return !map.is_open || (relations.awaited[item.lane()] & walk.passed).any() ||
@@ -197,12 +198,12 @@ bool ChangeQueue::waits_for_other_writer(const Item& item, int64_t now_ms) {
   return true;
 }
 
-// Returns true if the step waits for its delay, for its client's pipeline, or for an earlier step
-// of its key.
+// Returns true if the write waits for the write-delay of its DEL, for the previous write of its
+// client's pipeline, or for an earlier write of its key.
 //
-// A step is in doubt if an earlier attempt may have stored it. Later steps of its key do not share
-// its batch, unless they are in doubt too. Otherwise each attempt during an outage would put one
-// more step of a hot key in doubt, and since no change merges into such a step, they would pile up.
+// A write is "in doubt" if a failed attempt may have stored it. If the key's previous write is in
+// doubt and `item` is not, they never share a batch. Otherwise each failed retry would put one more
+// write of a hot key in doubt. Writes in doubt cannot be merged, so they would pile up.
 bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_ms) {
   if (is_young_delete(item, now_ms)) return true;
   if (item.after != nullptr && item.after->is_awaited(now_ms) &&
@@ -216,9 +217,9 @@ bool ChangeQueue::waits_in_walk(const Item& item, const Walk& walk, int64_t now_
          (previous->is_in_doubt && !item.is_in_doubt);
 }
 
-// Returns true if the step may not join the batch that is being built. A batch whose answer is lost
-// is sent again, so none of its deletes may destroy a row that another unit of the batch writes
-// (O20).
+// Returns true if `item` must begin a new batch. A batch may be sent again if its reply is lost,
+// and then its deletes run twice. So a batch must not have both a write and a delete that can
+// remove the written row, directly or by a cascade (O20).
 bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
   if (item.kind == OutboxStep::Kind::kDelete)
     return (relations.reached[item.map] & walk.written).any();
@@ -226,19 +227,20 @@ bool ChangeQueue::needs_new_batch(const Item& item, const Walk& walk) {
   return previous != nullptr && previous->kind == OutboxStep::Kind::kDelete;
 }
 
-// A full batch still takes the rest of its requests, since a deferred constraint may need all their
-// writes. Steps of other requests may lie between these, and are left behind.
+// A batch may exceed `size` so that it holds all writes of a client request, because a deferred SQL
+// constraint may pass only if they commit together.
 std::vector<ChangeQueue::Item> ChangeQueue::take_new(const BatchSize& size, int64_t now_ms) {
   constexpr size_t kLeftBehindMax = 64;
   hurry();
   Walk walk;
-  // A delete must not cascade to the row of a refused write (O15). That cannot be ensured while the
-  // refused write's map may not send, so the steps that depend on that map wait.
+  // held_ lists failed writes that others may overtake. A cascading delete must not destroy their
+  // rows (O15). The store can check that only if their map is ready to send (is_open). If it is
+  // not, mark the map's queue as skipped (walk.passed), which makes such deletes wait.
   for (const uint64_t id : held_) {
     const Item& held = items_.at(id);
     if (!maps[held.map].is_open) walk.passed.set(lane_of(held.map, OutboxStep::Kind::kPlain));
   }
-  // A write-through request is ordered among the other steps by the position of its last step.
+  // Sorts the client requests by their last write-through, since a request is sent as a whole.
   Lane requests;
   for (const auto& [unit, items] : requests_)
     requests.emplace(place_of(*items.back()), items.back());
@@ -297,7 +299,7 @@ bool ChangeQueue::has_pending(const Lanes& lanes, int64_t before) const {
   return false;
 }
 
-// Returns true if a failed unit waits for no other step.
+// Returns true if the retry of the failed writes in `unit` need not wait for any other write.
 bool ChangeQueue::is_first(Unit unit, int64_t now_ms) {
   const Trouble& trouble = troubles_.at(unit[0]->unit);
   return std::ranges::none_of(unit, [&](const Item* item) {
@@ -311,9 +313,9 @@ bool ChangeQueue::is_first(Unit unit, int64_t now_ms) {
   });
 }
 
-// Returns true if it is time to retry a failed unit, or to give it up. Most failures wait for their
-// retry time. A write that the store has refused may need the rows of other writes, so it waits for
-// the changes that were pending when it was refused.
+// Returns true if it is time to retry or abandon a failed write. Usually that is at retry_ms. But
+// the store may have refused the write because a row that it references is not inserted yet. The
+// retry then waits until all writes up to the sequence number trouble.horizon have been tried.
 bool ChangeQueue::is_due(const Trouble& trouble, const Item& item, const Progress& progress,
                          int64_t now_ms) {
   const RetryState& state = trouble.retry_state;
@@ -330,14 +332,15 @@ bool ChangeQueue::is_due(const Trouble& trouble, const Item& item, const Progres
          (progress.others_tried >= *trouble.horizon || now_ms >= state.retry_ms);
 }
 
-// A refused write gets one retry, and another whenever some other failed write has been stored
-// since. Once none of the writes that it may depend on can get another try, it is given up. The
-// order of retries is reversed after each failure, so a chain of rows that refer to each other is
-// stored within two rounds, whichever way the references point.
+// A write that the store has refused is retried once, and again whenever another failed write
+// succeeds. That success may have inserted a missing parent row. Rounds of retries alternate
+// between oldest first and newest first. So rows that refer to each other in a chain are stored
+// within two rounds, whether clients wrote the parents or the children first.
 std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress, int64_t now_ms) {
   std::vector<Item*> best, hopeless;
   std::tuple<bool, uint32_t, uint64_t> best_rank;
-  uint64_t first_hopeful = UINT64_MAX;  // the first refused write that will get another try
+  // the sequence number of the first refused write that gets another try
+  uint64_t first_hopeful = UINT64_MAX;
   auto at = troubles_.begin();
   while (at != troubles_.end()) {
     const auto& [unit, trouble] = *at;
@@ -373,7 +376,7 @@ std::vector<ChangeQueue::Item> ChangeQueue::take_retry(const Progress& progress,
   return batch;
 }
 
-// ---- what the writer asks
+// ---- queries about the pending writes
 
 ChangeQueue::Firsts ChangeQueue::firsts_of(MapNumber map) const {
   using enum OutboxStep::Kind;
@@ -392,7 +395,9 @@ std::array<std::string, kMapNumbers> ChangeQueue::hold_ups(int64_t since_ms) con
     if (!item.is_aside) last_orders[item.lane()] = std::max(last_orders[item.lane()], item.order);
   }
   for (const auto& [unit, trouble] : troubles_) {
-    const auto found = items_.find(unit);  // No step waits for a write-through.
+    // Only single writes are found here, because the `unit` of SQL write-throughs is a request's
+    // id. Those can be skipped, since they never block the writes of other keys.
+    const auto found = items_.find(unit);
     if (found == items_.end() || trouble.is_parked || trouble.since_ms > since_ms) continue;
     const Item& stuck = found->second;
     for (size_t lane = 0; lane < kLanes; lane++) {
@@ -417,7 +422,7 @@ std::vector<ChangeQueue::Item> ChangeQueue::first_steps() const {
 
 std::array<ChangeQueue::Front, kMapNumbers> ChangeQueue::fronts() const {
   std::array<Front, kMapNumbers> fronts;
-  // Returns true if the step has not failed yet.
+  // Returns true if the write has not failed yet.
   const auto note = [&](const Item& item) {
     Front& front = fronts[item.map];
     front.since_ms = std::min(front.since_ms, item.since_ms);

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <future>
 
+#include "server_state/stores.h"
 #include "store/testing/test_writer.h"
 
 namespace cobnut::store {

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "command_api/changes/record.h"
+#include "server_state/stores.h"
 #include "store/testing/test_writer.h"
 
 namespace cobnut::store {

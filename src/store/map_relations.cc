@@ -26,7 +26,9 @@ struct CatalogedMap {
   std::shared_ptr<const TableCatalog> catalog;
   bool was_opened;
 
-  // A view, SQL of the user's own and a hidden catalog count as code, whatever the map says.
+  // Returns true if the map's option `triggers = "own-row"` promises that triggers change only the
+  // written row. The option is ignored for a view, for user-written SQL, and if the database does
+  // not show the table's triggers.
   bool stamps_row() const {
     return catalog->has_code && store->source.triggers == StoreTriggers::kOwnRow &&
            !is_any_table(catalog->tables);
@@ -51,8 +53,9 @@ struct CatalogedMap {
   }
 };
 
-// A map that has never had a session may name no table at all. It holds up only the deletes that
-// could destroy its writes.
+// Records which writes of the map `later` must wait for which writes of the map `earlier`. If
+// `earlier` has never connected, its table may not exist, so its writes may never finish. In that
+// case, the only writes of `later` that wait are deletes that could cascade to that table.
 void relate(const CatalogedMap& later, const CatalogedMap& earlier, MapRelations& relations) {
   using enum OutboxStep::Kind;
   const bool is_related = later.is_related_to(earlier), shares = later.shares_rows_with(earlier);
@@ -69,7 +72,7 @@ void relate(const CatalogedMap& later, const CatalogedMap& earlier, MapRelations
 
 }  // namespace
 
-// The stores that are no SQL have a writer each, and their steps wait for none of another key.
+// Only SQL stores get relations. In any other store, the writes of different keys are independent.
 MapRelations MapRelations::of(const std::array<Store*, kMapNumbers>& stores) {
   std::vector<CatalogedMap> maps;
   for (MapNumber map = 0; map < kMapNumbers; map++) {
@@ -95,12 +98,13 @@ MapRelations MapRelations::of(const std::array<Store*, kMapNumbers>& stores) {
   return relations;
 }
 
-// A map that has had no session yet may be of the same database. It holds up the deletes that can
-// cascade, until its store has failed so often that it counts as unreachable. Until its first
-// failure, it also holds up the writes to tables with foreign keys.
+// Returns which writes of `own` must wait for writes of `other`. Until `other` has connected, its
+// schema is unknown, so the two tables are assumed to be related, unless the store of `other` is
+// down.
 //
-// A trigger may reach any table, but writers that users have kept apart must not share each locked
-// row. So only a foreign key or a common table makes a write wait for a delete.
+// The result's `steps` makes every write of `own` wait for earlier deletes of `other`. Triggers do
+// not set it. A trigger may change any table, so all maps would have to wait, and one locked row
+// would stall both writer threads.
 ForeignWaits foreign_waits(const Store& own, const Store& other) {
   const CatalogedMap later{1, &own, own.catalog()}, earlier{2, &other, other.catalog()};
   if (later.catalog == nullptr || own.source.kind != other.source.kind) return {};

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "server_state/stores.h"
 #include "store/follow/mirror_loader.h"
 #include "store/follow/store_follower.h"
 #include "store/store_loader.h"
@@ -20,7 +21,7 @@ class MapStore final : public Store {
  public:
   MapStore(Server& server, Tenure& tenure, const MapDefinition& map)
       : Store(map.name, map.store), context_{server, *this, tenure} {
-    // cobnut-store may start before Stores has set the tuning.
+    // Stores::follow() sets these two options only after start(), but the threads read them sooner.
     tuning.timeout_ms.store(map.store_tuning.timeout_ms);
     freshness.max_stale_ms.store(map.store_tuning.max_stale_ms);
     if (source.mirrors) mirror = &mirror_.emplace(server, *this);
@@ -39,12 +40,13 @@ class MapStore final : public Store {
         MirrorLoader(context_, loader_, [this] { follower_.wake(); }).run();
       });
     }
-    // The mirror's thread takes one of the map's sessions.
+    // mirror_thread needs a database connection, so a map that has it runs one loader thread fewer.
     const size_t loaders = StoreLoader::kThreads - (source.mirrors ? 1 : 0);
     for (size_t i = 0; i < loaders && source.loads() && started.ok(); i++)
       started = context_.loader_threads.start("store-loader", [this, i] { loader_.run(i); });
     if (!writes() || !started.ok()) return started;
-    writer_ = static_cast<StoreWriter*>(writer);  // install_stores() makes no other kind
+    // The cast is safe, because install_stores() creates only StoreWriters.
+    writer_ = static_cast<StoreWriter*>(writer);
     written_ = writer_->add_map(context_, [this] { loader_.wake(); });
     return Ok{};
   }
@@ -55,8 +57,10 @@ class MapStore final : public Store {
   }
   void wake() override {
     loader_.wake();
-    if (mirror_ && (!mirror_->is_whole() || mirror_->settled() < mirror_->last_arrival()))
-      context_.mirror_thread.wake();
+    if (mirror_) {
+      const MirrorProgress now = mirror_->progress.now();
+      if (!now.is_whole() || now.awaits_new_slots()) context_.mirror_thread.wake();
+    }
     if (written_ != nullptr) written_->writer_wakes->wake();
   }
   std::string load_outage() const override { return context_.health.outage(StoreHealth::kLoads); }
@@ -72,7 +76,7 @@ class MapStore final : public Store {
   size_t column_count() const override { return context_.columns.count(); }
   void note_outdated(Bytes key) override { follower_.note_outdated(key); }
   bool begin_fill() override {
-    if (mirror_) mirror_->note_gap();
+    if (mirror_) mirror_->progress.note_gap();
     return mirror_ || loader_.begin_fill();
   }
   void retry() override {
@@ -94,10 +98,13 @@ class MapStore final : public Store {
     }
     return stats;
   }
+  void set_in_force(bool is_in_force) override {
+    if (mirror_) mirror_->set_in_force(is_in_force);
+  }
   void stop() override {
     if (!context_.stops.exchange(true) && written_ != nullptr) writer_->note_stop();
     for (Worker* worker : workers_) worker->request_stop();
-    follower_.wake();  // It sleeps in poll().
+    follower_.wake();  // The follower sleeps in poll(), which request_stop() does not interrupt.
   }
   bool has_stopped() const override {
     return std::ranges::none_of(workers_, &Worker::is_running) &&
@@ -113,8 +120,8 @@ class MapStore final : public Store {
   std::optional<Mirror> mirror_;
   StoreContext context_;
   StoreLoader loader_{context_};
-  StoreWriter* writer_ = nullptr;       // It is valid only until the first stop().
-  std::shared_ptr<MapWriter> written_;  // It is nullptr if the map does not write.
+  StoreWriter* writer_ = nullptr;       // The pointer is valid only until the first stop().
+  std::shared_ptr<MapWriter> written_;  // nullptr if the map never writes to its store
   StoreFollower follower_{context_};
   const std::array<Worker*, 3> workers_{&context_.mirror_thread, &context_.follower_thread,
                                         &context_.loader_threads};

@@ -7,8 +7,8 @@
 
 namespace cobnut::store {
 
-// Tells the server's Stores how to make stores and writers. REQUIRES: no map is in force yet, and
-// `dir` is the current directory.
+// Tells the server's Stores how to make stores and writers. REQUIRES: no map is active yet, and the
+// option `dir` names the current directory.
 void install_stores(Server& server, const Options& options);
 
 }  // namespace cobnut::store

@@ -12,10 +12,13 @@
 namespace cobnut::store {
 namespace {
 
-constexpr int64_t kUpgradeLookMs = 10'000;  // a server without TTLs of fields may be replaced
-constexpr int64_t kFieldExpiryMsMax = (int64_t{1} << 46) - 1;  // Valkey allows later times
+// A store without hash field TTLs is asked again after this time, since it may have been upgraded.
+constexpr int64_t kUpgradeLookMs = 10'000;
+// The latest expiry time of a hash field. Valkey allows later times, which are clamped to this.
+constexpr int64_t kFieldExpiryMsMax = (int64_t{1} << 46) - 1;
 
-// False: the reply is not that of HPEXPIRETIME. A field that has gone since HGETALL has -2.
+// Adds the fields' expiry times from a reply of HPEXPIRETIME to the row. Returns false if the reply
+// does not fit the row. A field with the time -2 has gone since HGETALL, and is removed.
 bool take_field_expiries(const ParsedReply& reply, StoreRow& row) {
   if (2 * reply.elements.size() != row.texts.size()) return false;
   std::vector<std::string> texts;
@@ -38,7 +41,9 @@ void RedisStore::note_fence(const MaybeStoreFailure& failed) {
   takes_parts_ = failed && failed->cause.find(", with args beginning with") != Bytes::npos;
 }
 
-// With GET, a SET is refused if its key has another type. After a client's DEL any key may go.
+// A string is written with SET ... GET, which Redis refuses if the key has another type. If the
+// client has deleted the key first (kReplace), any type may be overwritten. This function then
+// returns false, and the caller writes the row without that check.
 bool RedisStore::add_write(Bytes key, const RowChange& change, int64_t expiry_ms) const {
   const bool is_hash = change.row.kind == StoreRow::Kind::kHash;
   if (!takes_parts_ || change.kind != RowChange::Kind::kPut ||
@@ -54,13 +59,14 @@ bool RedisStore::add_write(Bytes key, const RowChange& change, int64_t expiry_ms
   if (expiry_ms != kNoExpiry) {
     add({"PEXPIREAT", key, expiry});
   } else if (change.changes_expiry() || change.fields.empty()) {
-    add({change.changes_expiry() ? "PERSIST" : "EXISTS", key});  // each write has a reply
+    // EXISTS is sent only so that each write has at least one reply.
+    add({change.changes_expiry() ? "PERSIST" : "EXISTS", key});
   }
   return true;
 }
 
-// HDEL comes last, because a hash without fields loses its TTL. HSET clears the TTL of a field,
-// which HINCRBY has kept.
+// Queues HSET, HPEXPIREAT and HDEL for the changed fields. HSET clears a field's TTL, so HPEXPIREAT
+// restores it. HDEL comes last, or else Redis could delete the emptied hash and lose the key's TTL.
 void RedisStore::add_fields(Bytes key, const RowChange& change) const {
   const std::vector<std::string>& texts = change.row.texts;
   std::set<Bytes> removed;

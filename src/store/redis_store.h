@@ -1,8 +1,8 @@
 // Handles what differs if the store on a unix socket is Redis or Valkey. Their keys have types,
 // their fields have TTLs, and other clients write to them too. Owner: the thread of its StoreLink.
 //
-// Such a server is recognized by the wording with which it refuses FENCE and COLUMNS. So a user's
-// own program never gets a command that the manual does not list.
+// Redis and Valkey are recognized by how they reject Cobnut's own commands FENCE and COLUMNS. Other
+// stores never get commands such as HPEXPIRETIME, which a user's program need not implement.
 #pragma once
 
 #include <cstdint>
@@ -21,13 +21,13 @@ namespace cobnut::store {
 struct LoadResult {
   StoreRow row;
   MaybeStoreFailure failed;
-  bool is_of_key = true;  // Otherwise the whole query has failed.
+  bool is_of_key = true;  // whether `failed` concerns only this key, and not the whole query
 };
 
 class RedisStore {
  public:
-  // `add` queues a request. `talk` sends the queued requests and returns their replies. An error
-  // reply does not make it fail.
+  // `add` queues a request. `talk` sends the queued requests and returns their replies. `talk` does
+  // not count an error reply as a failure.
   struct Link {
     std::function<void(std::span<const Bytes>)> add;
     std::function<MaybeStoreFailure(std::span<const ParsedReply>*)> talk;
@@ -40,13 +40,14 @@ class RedisStore {
   // whole row instead.
   bool add_write(Bytes key, const RowChange& change, int64_t expiry_ms) const;
 
-  // A loaded hash, or a key that exists although MGET has returned no value for it.
+  // A loaded key that needs a second query. A hash needs one for its field TTLs. An existing key
+  // for which MGET returned nil needs one for its type, because MGET returns nil for a non-string.
   struct Loaded {
     Bytes key;
     LoadResult* result;
   };
-  // Adds the TTLs of their fields to loaded hashes. In a map of strings, it fails the load of each
-  // key that has another type.
+  // With `has_hashes`, adds the field TTLs to each hash in `loaded`. Otherwise, asks for each key's
+  // type, and marks the load as failed with WRONGTYPE if the key exists and is not a string.
   MaybeStoreFailure complete(std::span<const Loaded> loaded, bool has_hashes);
 
  private:
@@ -54,9 +55,10 @@ class RedisStore {
   void add_fields(Bytes key, const RowChange& change) const;
 
   const Link link_;
-  bool takes_parts_ = false;          // whether the answer to FENCE was that of Redis or Valkey
-  std::optional<bool> may_be_redis_;  // It is empty until a load needs to know.
-  // After the server has lacked a command, complete() asks nothing until this monotonic time.
+  bool takes_parts_ = false;          // whether the store is Redis, and so takes partial writes
+  std::optional<bool> may_be_redis_;  // It is empty until complete() has probed the store.
+  // After the store has rejected a command as unknown or forbidden, complete() sends nothing until
+  // this monotonic time.
   int64_t next_question_ms_ = 0;
 };
 

@@ -2,22 +2,26 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "executor/stores/displaced_writes.h"
 #include "executor/stores/outbox_records.h"
-#include "store/changed_rows.h"
+#include "server_state/stores.h"
+#include "store_protocol/cell_equality.h"
 
 namespace cobnut::store {
 namespace {
 
-// How long a refused write-behind waits for other writes that it may depend on.
+// How long a write-behind that the store has refused waits for other writes that it may depend on.
 constexpr int64_t kRefusalWaitMs = 60'000;
 constexpr int64_t kPauseRetryMs = 100;
-// When more keys than this have failed in a row, the fault is taken to be the store's, not theirs.
+// If more keys than this fail in a row, the store is blamed instead of the keys.
 constexpr uint32_t kFailedKeysMax = 8;
 
 using Answer = OutboxEntry::Answer;
@@ -31,9 +35,116 @@ bool follows_own_trigger(const SentStep& sent, const StepBatch& batch) {
   });
 }
 
+// ---- changed rows
+//
+// A write such as an INCR from 5 to 6 is stored only if the row still has 5 (O19). If the row has
+// another value, these functions repair the key's pending writes. The key's shard must be locked.
+
+// The cells in which the row differs from what the write expected, with their current values.
+using ChangedCells = std::span<const RowWriteResult::Cell>;
+using Steps = std::list<OutboxStep>::const_iterator;
+using NewChanges = std::map<uint64_t, RowChange>;  // the edited changes, by OutboxStep::order
+
+RowChange& new_change(NewChanges& changes, const OutboxStep& step) {
+  return changes.try_emplace(step.order, *step.change).first->second;
+}
+
+bool overwrites(const RowChange& change, Bytes field) {
+  return change.basis_of(field) == nullptr &&
+         (change.has_whole_value() || change.fields.contains(field));
+}
+
+bool leaves_cell(const RowChange& change, const RowWriteResult::Cell& cell) {
+  if (!change.has_whole_value() && !change.fields.contains(cell.field)) return false;
+  const std::string* const value = change.row.value_of(cell.field);
+  return value != nullptr && cell.value ? is_same_cell(*value, *cell.value)
+                                        : value == nullptr && !cell.value;
+}
+
+bool add_to(std::string* text, Bytes shift) {
+  std::optional<std::string> sum = text != nullptr ? add_decimals(*text, shift) : std::nullopt;
+  if (sum) *text = std::move(*sum);
+  return sum.has_value();
+}
+
+// Recomputes the pending increment `first` from the cell's current value. If it was to write 5 + 1
+// and the database now has 10, it writes 11. The key's later increments shift by the same amount.
+// Returns false if `first` is no increment.
+bool shift_cell(NewChanges& changes, Steps first, Steps end, const RowWriteResult::Cell& cell) {
+  const RowChange::Basis* const own = first->change->basis_of(cell.field);
+  if (own == nullptr || !own->is_sum) return false;
+  const auto shift = subtract_decimals(cell.value.value_or("0"), own->old.value_or("0"));
+  for (Steps step = first; step != end && shift; ++step) {
+    const RowChange::Basis* const known = step->change->basis_of(cell.field);
+    if (overwrites(*step->change, cell.field) || (known != nullptr && !known->is_sum)) break;
+    RowChange& change = new_change(changes, *step);
+    if (!add_to(change.row.value_of(cell.field), *shift)) return step != first;
+    const auto basis = std::ranges::find(change.bases, cell.field, &RowChange::Basis::field);
+    if (step == first) basis->old = cell.value;
+    if (step != first && basis != change.bases.end() && basis->old) add_to(&*basis->old, *shift);
+  }
+  return shift.has_value();
+}
+
+// Handles a write that was sent again after a lost reply, and has found unexpected values (`cells`)
+// in its row. If the key's unconfirmed writes (is_in_doubt) set exactly those values, the first
+// attempt has succeeded after all. The cells are then removed from those writes, so that they are
+// not applied twice. Otherwise another program has changed the row, and this returns false.
+bool skip_stored_cells(Outbox& outbox, const OutboxEntry& entry, const OutboxStep& step,
+                       ChangedCells cells) {
+  const Steps first = outbox.find_step(step.order)->step;
+  const Steps end = std::find_if(first, entry.steps.end(),
+                                 [](const OutboxStep& each) { return !each.is_in_doubt; });
+  NewChanges changes;
+  for (const RowWriteResult::Cell& cell : cells) {
+    const Steps stored = std::find_if(
+        first, end, [&](const OutboxStep& each) { return leaves_cell(*each.change, cell); });
+    if (stored == end || step.change->basis_of(cell.field) == nullptr) return false;
+    for (Steps each = first; each != std::next(stored) && !overwrites(*each->change, cell.field);
+         ++each) {
+      RowChange& change = new_change(changes, *each);
+      change.fields.erase(cell.field);
+      std::erase_if(change.bases, [&](const auto& basis) { return basis.field == cell.field; });
+    }
+  }
+  for (auto& [order, change] : changes) outbox.set_change(order, std::move(change));
+  return true;
+}
+
+// Recomputes the increments of `step`, and of the key's later writes, from the row's current values
+// in `cells`. Returns false, and changes nothing, if `step` does not just increment those cells.
+bool recompute_sums(Outbox& outbox, const Key& key, const OutboxStep& step, ChangedCells cells) {
+  const auto [named, first] = *outbox.find_step(step.order);
+  NewChanges changes;
+  for (const RowWriteResult::Cell& cell : cells) {
+    if (!shift_cell(changes, first, named->second.steps.end(), cell)) return false;
+  }
+  // The row exists now, so a write that would have inserted it becomes a patch of its values.
+  RowChange& own = changes.at(step.order);
+  if (own.scope == RowChange::Scope::kCreate) {
+    own.scope = RowChange::Scope::kPatch;
+    for (RowChange::Basis& basis : own.bases) {
+      const bool is_null =
+          std::ranges::count(cells, basis.field, &RowWriteResult::Cell::field) == 0;
+      if (is_null && basis.old && basis.is_sum)
+        add_to(own.row.value_of(basis.field), *subtract_decimals("0", *basis.old));
+      if (is_null) basis.old.reset();
+    }
+  }
+  for (auto& [order, change] : changes) outbox.set_change(order, std::move(change));
+  outbox.edit(key, [](OutboxEntry& entry) {
+    RowChange sum = *entry.change;
+    sum.row = entry.steps.back().change->row;
+    entry.change = entry.steps.size() == 1 ? entry.steps.back().change
+                                           : std::make_shared<const RowChange>(std::move(sum));
+    entry.is_stale = true;
+  });
+  return true;
+}
+
 }  // namespace
 
-// Calls f(Held&) for each step that is still in its outbox, and clears its is_under_way first.
+// For each write that is still in its outbox, locks its shard, clears is_under_way, and calls `f`.
 template <typename F>
 void Settlement::for_each_held(std::span<SentStep> steps, uint64_t role_epoch, F f) {
   for_each_step(server_, steps, role_epoch, stops_,
@@ -51,17 +162,18 @@ void Settlement::for_each_held(std::span<SentStep> steps, uint64_t role_epoch, F
                   }
                   queue_.remove(sent.item.id);
                   if (!sent.is_judged || shard.outbox.find(sent.key) != nullptr) return;
-                  // MAP.STORE DROP has removed the entry while its step was being sent. A load may
-                  // have read the row from before that write, so the load and the key are
-                  // discarded.
+                  // MAP.STORE DROP has removed the entry while its write was being sent. A load may
+                  // have read the row from before that write, so the load is cancelled and the key
+                  // leaves the cache.
                   shard.fetches.cancel(sent.key);
                   if (!is_paused(*sent.map, shard.keyspace.clock_ms()))
                     sent.map->context.forget(shard, Key(sent.key), effects);
                 });
 }
 
-// A map that records its attempts must also record their outcomes, or else send nothing. So only a
-// handover pauses it, and its outbox drains during CLIENT PAUSE.
+// Returns true if a write pause forbids recording a write's outcome in the AOF now. A SQL
+// write-behind map ignores CLIENT PAUSE, and pauses only for a planned failover. It must record
+// each batch before it sends the next, so it could not send its backlog during the pause.
 bool Settlement::is_paused(const MapWriter& map, int64_t now_ms) const {
   if (has_ticket_ && server_.stores.batches.are_awaited(now_ms)) return false;
   return records_attempts(map.store) ? server_.hands_over() : server_.pauses_writes(now_ms);
@@ -109,10 +221,10 @@ bool Settlement::settle(StepBatch& batch, bool is_rolled_back) {
   return is_key_specific;
 }
 
-// ---- a unit that has failed by itself
+// ---- failures that are traced to one write or one client request
 
-// Decides whether the unit is retried, parked or given up. Returns false if the store, and not the
-// unit, seems to be to blame.
+// Decides whether a failed write is retried or given up, and whether others may overtake it.
+// Returns false if the store, and not the write, seems to be to blame.
 bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   const StoreFailure& failure = *sent.result.failed;
   MapWriter& map = *sent.map;
@@ -137,8 +249,9 @@ bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   trouble.is_doomed = decision.gives_up && map.is_through();
   if (decision.is_parked) queue_.park(sent.item);
   if (decision.is_key_specific || map.context.stops.load()) return decision.is_key_specific;
-  // Only a unit's first failure adds to a run of failures that leads to an outage. The store's
-  // error for a write-through does not, because its client soon gets that error anyway.
+  // Five failures in a row mark the store as down, and one bad key must not cause that. So failed
+  // retries are reported as kSameKey, which can begin such a series but never extends it. The same
+  // goes for an error reply to a write-through, whose client soon gets that error.
   const bool counts = is_first && !(map.is_through() && failure.kind == FailureKind::kFailed);
   map.context.health.note_failure(
       StoreHealth::kWrites,
@@ -146,9 +259,10 @@ bool Settlement::judge_unit(const SentStep& sent, const StepBatch& batch) {
   return false;
 }
 
-// Handles a unit that the store has refused. A violated constraint may hold once other pending
-// writes are stored, so the unit is parked and retried after them. A write-through to a SQL store
-// does not wait for other writes, because its transaction already had all writes of its request.
+// Handles a write that the store has refused, such as an order whose customer is missing. Later
+// writes go first, since they may insert that customer, and then the write is retried. A SQL
+// write-through does not wait for later writes. It may depend only on the other writes of its
+// client request, and those were already in the refused transaction.
 void Settlement::judge_refusal(const SentStep& sent, const StepBatch& batch) {
   MapWriter& map = *sent.map;
   bool has_new_columns = false;
@@ -164,8 +278,9 @@ void Settlement::judge_refusal(const SentStep& sent, const StepBatch& batch) {
                                                     : kRefusalWaitMs)};
     trouble.horizon = server_.stores.last_number();
   }
-  // A retry may succeed if the table's columns have changed, or if the key has just expired. In the
-  // second case the retry carries the past expiry time, and so matches the expired row.
+  // The refused write deserves a retry in two cases. Either the table's columns have changed, or
+  // the key has just expired, so that the store may have refused to update an expired row. The
+  // retry then carries the key's past expiry time, which makes the store accept it.
   const int64_t expiry_ms = sent.change->row.expiry_ms;
   const bool may_pass = has_new_columns || (state.failures == 0 && sent.change->keeps_expiry &&
                                             expiry_ms != kNoExpiry && expiry_ms <= wall_clock_ms());
@@ -179,7 +294,7 @@ void Settlement::judge_refusal(const SentStep& sent, const StepBatch& batch) {
   queue_.park(sent.item);
 }
 
-// ---- one step
+// ---- the outcome of one write
 
 void Settlement::note_doubt(Held& held) {
   held.step->is_in_doubt = true;
@@ -207,7 +322,9 @@ void Settlement::note_stored(Held& held) {
   const JoinedRecords joined(entry.displaced != nullptr ? held.effects : nullptr);
   remove_stored_step(held);
   if (is_last) {
-    // A trigger may have changed the value, and the next patch must build on the new one (O19).
+    // A SQL trigger may have changed the stored value. A later APPEND, say, would then start from
+    // the stale cached value, and the store would refuse it (O19). Setting lacks_defaults makes
+    // settle_entry() drop the cached key, so that it is loaded again.
     entry.lacks_defaults |=
         !map.is_through() && map.store.table.may_change_values() &&
         !std::ranges::all_of(held.sent.change->bases, &RowChange::Basis::is_sum);
@@ -215,22 +332,21 @@ void Settlement::note_stored(Held& held) {
     entry.outcome = {};
     settle_entry(map, held.shard, held.key, held.effects);
   } else if (map.store.source.follows) {
-    // The entry stays for its later steps. But other programs may have changed the row, so the
-    // follower must treat the key as if the store had reported it (F6).
+    // The key has more pending writes, so its outbox entry stays. Another program may change the
+    // row meanwhile, so drop the entry's copy of the row and mark the key as outdated (F6).
     entry.stored_row = nullptr;
     map.store.note_outdated(held.key.bytes);
   }
-  // The store has filled columns with defaults that the cached key lacks. Forgetting when the key
-  // was loaded makes a later write to such a column reload the row first (O17).
+  // The database has filled columns with defaults that the cached key lacks. Clearing the key's
+  // load time (origins) makes a later write to such a column load the row first (O17).
   if (held.sent.result.has_defaults && held.shard.outbox.find(held.key.bytes) != nullptr) {
     held.shard.origins.set(held.key.bytes, {});
     held.shard.fetches.cancel(held.key.bytes);
   }
 }
 
-// Handles a step that has failed. A write-behind step is merged into the next step of its key if it
-// is parked, which means that other steps no longer wait for it. For a store other than SQL it is
-// always merged, because such a store gets only the last value of a key.
+// Handles a failed write. A failed write-behind is merged into its key's next pending write, if
+// there is one. With a SQL store, that happens only once later writes may overtake it (is_parked).
 void Settlement::note_failure(Held& held) {
   const ChangeQueue::Trouble* const trouble =
       held.sent.is_judged ? queue_.find_trouble(held.sent.item.unit) : nullptr;
@@ -246,7 +362,7 @@ void Settlement::note_failure(Held& held) {
     set_aside(held, trouble->refusal->cause);
 }
 
-// Handles a step whose row no longer has the value that the step has built on (O19).
+// Handles a write whose row no longer has the value that the write was computed from (O19).
 void Settlement::note_changed(Held& held, const StepBatch& batch) {
   const SentStep& sent = held.sent;
   ChangeQueue::Item* const item = queue_.find(sent.item.id);
@@ -262,8 +378,8 @@ void Settlement::note_changed(Held& held, const StepBatch& batch) {
     record_outbox_entry(server_, held.key, held.effects);
     held.shard.fetches.cancel(held.key.bytes);
     sent.map->context.forget(held.shard, held.key, held.effects);
-    // From the second recomputation on, the step is sent alone, so that a row that keeps changing
-    // does not fail the batches of other keys.
+    // On the write's second conflict, give it a retry state, which puts it in a batch of its own. A
+    // row that keeps changing then no longer fails the batches of other keys.
     if (item->was_recomputed) queue_.trouble_of(item->unit);
     item->was_recomputed = true;
   } else if (held.entry.is_through) {
@@ -279,8 +395,8 @@ void Settlement::note_changed(Held& held, const StepBatch& batch) {
   }
 }
 
-// Merges a failed step into the next step of its key. The AOF keeps both. So after a restart the
-// first one fails again, and is merged again.
+// Merges a failed write into the next write of its key. The merge is not logged, so after a restart
+// the AOF restores both writes, and the first one fails and is merged again.
 void Settlement::join_next(Held& held) {
   Outbox& outbox = held.shard.outbox;
   OutboxStep& step = *held.step;
@@ -320,7 +436,8 @@ void Settlement::give_up(StepBatch& batch) {
   for_each_held(batch.steps, batch.role_epoch, [&](Held& held) {
     if (batch.steps.size() == 1 && trouble.refused_number != 0 &&
         held.step->number != trouble.refused_number) {
-      queue_.forget_trouble(unit);  // A later SET has merged into the step, and may pass.
+      // A later SET has replaced the refused value, so the write gets a new try.
+      queue_.forget_trouble(unit);
     } else if (held.entry.is_through) {
       fail_clients(held, failure);
     } else {
@@ -331,8 +448,8 @@ void Settlement::give_up(StepBatch& batch) {
   for (const SentStep& sent : batch.steps) sent.map->store.note_change();
 }
 
-// Gives up a write-through step, and reports the failure to its clients. Later steps of the key
-// that may have been computed from its value fail too, and so do their requests (O13).
+// Gives up a write-through, and sends the error to its clients. Later writes that were computed
+// from it, such as an INCR after a failed SET, fail too, each with its whole request (O13).
 void Settlement::fail_clients(Held& held, const StoreFailure& failure) {
   OutboxEntry& entry = held.entry;
   MapWriter& map = *held.sent.map;
@@ -358,12 +475,13 @@ void Settlement::fail_clients(Held& held, const StoreFailure& failure) {
   settle_entry(map, held.shard, held.key, held.effects);
 }
 
-// ---- entries
+// ---- outbox entries
 
-// Removes an outbox entry whose outcome is known, or sets it aside if it is a refused write-behind.
-// Either counts as a write, so it is postponed while writes are paused. A write-through entry from
-// the previous master is removed only here, after this node has fenced, because until then that
-// master's batch may still reach the store.
+// Removes the key's finished outbox entry, or dead-letters it if the store has refused a
+// write-behind. Both change replicated data, so nothing happens while writes are paused.
+//
+// This also removes the entry of a write-through inherited from the previous master. That entry had
+// to stay until this node held the writer lock, since the old master's batch could still commit.
 void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
   if (is_paused(map, shard.keyspace.clock_ms())) {
@@ -371,19 +489,22 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
     return;
   }
   if (entry.answer == Answer::kRefused && !entry.is_through) {
-    // Certain texts mark an entry as outdated (O9). If the store's error happens to equal one, an
-    // added period keeps the two apart.
+    // A dead letter whose cause is one of the texts in outdated::kAll is never sent or served (O9).
+    // If the store's error happens to equal such a text, append a period to avoid that treatment.
     const std::string& cause = entry.outcome.error;
     const bool is_reason = std::ranges::count(outdated::kAll, cause) > 0;
     return set_outbox_entry_aside(server_, key, cause + (is_reason ? "." : ""), effects);
   }
   if (entry.answer == Answer::kStored && map.store.source.follows) {
-    report_row(map.store, shard, key);  // In a followed map, the key leaves with its entry (F6).
+    // The map follows its database's changes. Another program may have changed the row while this
+    // write was pending, so the cached key is invalidated (F6).
+    report_row(map.store, shard, key);
   } else if (entry.answer != Answer::kStored || entry.lacks_defaults) {
     map.context.forget_write(shard, key, effects);
   }
   if (!finish_outbox_entry(server_, key, effects)) return;
-  // No scan finds these steps, because their orders are old.
+  // finish_outbox_entry() has restored older dead-lettered writes of this key (O29). They are
+  // queued here, because the writer's scan of the outbox finds only new writes.
   for (const OutboxStep& step : shard.outbox.find(key.bytes)->steps) {
     queue_.add(ChangeQueue::item_of(*shard.outbox.find_step(step.order), shard.lock.id(),
                                     map.store.source.is_sql()));
@@ -391,7 +512,8 @@ void Settlement::settle_entry(MapWriter& map, Shard& shard, const Key& key, Effe
 }
 
 void Settlement::settle_answered(MapWriter& map, uint64_t role_epoch) {
-  constexpr size_t kLooksMax = 1000;  // entries that are visited under one lock of a shard
+  // The shard is unlocked after this many entries have been visited.
+  constexpr size_t kLooksMax = 1000;
   if (server_.pauses_writes(monotonic_clock_ms())) return;
   map.has_answered_entries = false;
   const Bytes prefix = prefix_of_map(map.store.name);

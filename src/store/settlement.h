@@ -1,5 +1,5 @@
-// Applies the store's answer to each step of a batch. It removes stored steps from their outboxes,
-// answers the clients that wait for them, and retries, parks or gives up the steps that have
+// Applies the store's answer to each write (step) of a batch. It removes stored writes from their
+// outboxes, answers the clients that wait for them, and retries or gives up the writes that have
 // failed. src/store/WRITES.md has the rules. Owner: the writer's thread.
 #pragma once
 
@@ -15,20 +15,22 @@ class Settlement {
   Settlement(Server& server, ChangeQueue& queue, const std::atomic<bool>& stops)
       : server_(server), queue_(queue), stops_(stops) {}
 
-  // `is_rolled_back` says that a failed batch has certainly stored nothing. Returns false if the
-  // store, and not a key, seems to be to blame for a failure. REQUIRES: each step has its result.
+  // Applies the store's answer to each write of the batch. `is_rolled_back` says that a failed
+  // batch has certainly stored nothing. Returns false if the store, and not a key, seems to be at
+  // fault. REQUIRES: each SentStep::result is set.
   bool settle(StepBatch& batch, bool is_rolled_back);
-  // Makes the steps of a batch pending again. It was not stored, or else it is in doubt.
+  // Marks the writes of a batch as no longer being sent, so that a later batch takes them.
+  // `is_in_doubt` says that the store may have them already.
   void release(StepBatch& batch, bool is_in_doubt = false);
-  // Fails the clients of a write-through, or sets a write-behind aside. REQUIRES: the batch has one
-  // unit, which is doomed.
+  // Stops retrying the batch's writes. A write-through's clients get the error, and a write-behind
+  // is dead-lettered. REQUIRES: the writes share one retry state, whose is_doomed is set.
   void give_up(StepBatch& batch);
-  // Finishes the map's entries that need no more sending. They have stayed because writes were
-  // paused, or because the writer had not fenced yet.
+  // Removes the map's finished writes from the outbox, or dead-letters the refused ones. It catches
+  // up on work that had to wait, for example during CLIENT PAUSE.
   void settle_answered(MapWriter& map, uint64_t role_epoch);
 
  private:
-  // A step of the batch, with its place in the outbox. It is valid only while the shard is held.
+  // A write of the batch, with its outbox entry. It is valid only while the shard is locked.
   struct Held {
     SentStep& sent;
     Shard& shard;
@@ -60,7 +62,8 @@ class Settlement {
   Server& server_;
   ChangeQueue& queue_;
   const std::atomic<bool>& stops_;
-  bool has_ticket_ = false;  // whether the batch that is being settled has one (O26)
+  // Whether the current batch makes a planned failover wait until the AOF has its outcome (O26).
+  bool has_ticket_ = false;
 };
 
 }  // namespace cobnut::store

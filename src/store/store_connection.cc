@@ -33,9 +33,9 @@ MaybeStoreFailure StoreConnection::broken(std::string cause) {
 }
 
 MaybeStoreFailure StoreConnection::open(StoreProgram& program) {
-  Result<int> connected = program.connect();
+  Result<Descriptor> connected = program.connect();
   if (!connected.ok()) return broken(connected.error());
-  socket_.reset(*connected);
+  socket_ = std::move(*connected);
   opened_++;
   map_id = 0;
   told_timeout_ms_ = 0;
@@ -71,7 +71,7 @@ MaybeStoreFailure StoreConnection::tell(std::span<const Bytes> argv) {
 
 void StoreConnection::send(MaybeStoreFailure failed) {
   begin_transfer(std::exchange(out_, {}), std::exchange(added_, 0));
-  if (failed) failed->is_unstored = true;  // nothing is sent
+  if (failed) failed->is_unstored = true;  // Nothing is sent, so nothing can be stored.
   transfer_.failed = std::move(failed);
 }
 
@@ -95,7 +95,8 @@ bool StoreConnection::await_answer(int64_t wait_ms) {
   return has_ended();
 }
 
-// It reads while it sends, since a store may answer before it has read all.
+// Sends and receives what the socket allows. It reads while it is still sending, because a store
+// may answer before it has read all requests.
 MaybeStoreFailure StoreConnection::transfer_some(int wait_ms) {
   constexpr size_t kReadBytes = 64 << 10;
   if (!socket_.is_open()) return broken(kStoreHasClosed);
@@ -135,7 +136,8 @@ MaybeStoreFailure StoreConnection::await_replies() {
   if (ended.failed) return ended.failed;
   if (ended.parsed_bytes != in_.size() || ended.sent != ended.requests.size())
     return broken(kUnexpected);
-  replies_.resize(ended.replies);  // only now, since their views must outlast the growth of in_
+  // The replies are parsed only now, because they point into in_, which moves when it grows.
+  replies_.resize(ended.replies);
   Bytes all = in_;
   for (ParsedReply& reply : replies_) ReplyParser::parse(&all, kReplyLimits, &reply);
   return std::nullopt;

@@ -16,21 +16,22 @@ namespace cobnut::store {
 
 class StoreConnection {
  public:
-  // Each wait ends when `stops` is set, or when the store has been silent for long. That limit is
-  // much later than the clients' timeout, because a late answer still fills the cache.
+  // A wait for a reply ends when `stops` is set, or after at least 15 s of silence. Clients time
+  // out much sooner, but a late reply is still useful for filling the cache.
   explicit StoreConnection(const std::atomic<bool>& stops) : stops_(stops) {}
 
   void add(std::span<const Bytes> argv);  // Queues a request for the next send().
   size_t added() const { return added_; }
-  // Connects if there is no socket, and sets the timeout of the next requests. If `required` is not
-  // 0, it fails unless the socket of that number() is still open.
+  // Connects if necessary, and sets the timeout of the next requests. A caller that depends on one
+  // socket, such as the one with its writer lock, passes that socket's number() as `required`. The
+  // call then fails instead of reconnecting. Other callers pass 0.
   MaybeStoreFailure prepare(StoreProgram& program, int64_t timeout_ms, uint64_t required);
   // Sends one request at once and waits for its reply. The queued requests stay queued.
   MaybeStoreFailure tell(std::span<const Bytes> argv);
-  // Begins to send the queued requests. With a failure, it discards them and reports that failure
-  // as their answer.
+  // Begins to send the queued requests. If `failed` is set, it discards them instead, and
+  // await_replies() returns that failure.
   void send(MaybeStoreFailure failed);
-  // Returns true if all replies have come within this time, or the connection has ended.
+  // Returns true if all replies have come within `wait_ms`, or the connection has ended.
   bool await_answer(int64_t wait_ms);
   // Waits for all replies, and parses them into replies().
   MaybeStoreFailure await_replies();
@@ -43,11 +44,14 @@ class StoreConnection {
   void close() { socket_.reset(); }
 
   static constexpr uint64_t kUnknownMap = UINT64_MAX;
-  uint64_t map_id = 0;  // the map that the last USE has selected on this socket
+  uint64_t map_id = 0;  // the map that the last USE command has selected on this socket
 
  private:
   static constexpr ReplyLimits kReplyLimits{
-      .bulk_bytes_max = 512 << 20, .elements_max = 1 << 20, .depth_max = 2};  // SCAN's reply nests.
+      // The depth is 2 because the reply of SCAN has a nested array.
+      .bulk_bytes_max = 512 << 20,
+      .elements_max = 1 << 20,
+      .depth_max = 2};
 
   MaybeStoreFailure open(StoreProgram& program);
   void begin_transfer(std::string requests, size_t replies);
@@ -65,7 +69,7 @@ class StoreConnection {
   // The requests that are under way, and how much of their answer has come.
   struct Transfer {
     std::string requests;
-    size_t sent = 0;     // how many bytes of them are sent
+    size_t sent = 0;     // how many bytes of `requests` are sent
     size_t replies = 0;  // how many replies are expected
     size_t complete_replies = 0, parsed_bytes = 0;
     ReplyParser parser{kReplyLimits};

@@ -25,11 +25,13 @@ struct StoreContext {
   StoreHealth health{store.name};
   std::atomic<bool> stops{false};
   TableColumns columns;
-  // Whether the store reports its changes, and the reset with which that stream began has ended.
+  // Whether the database is reporting its row changes to this map. After a reconnect, it turns true
+  // only when all cached keys are invalidated, because changes may have been missed.
   std::atomic<bool> has_stream{false};
   Worker loader_threads, follower_thread, mirror_thread;
 
-  // A master without slots follows a mirrored table too, to know the keys of its first slot (F19).
+  // Returns true if the map mirrors a whole table, and this cluster master has no slots yet. The
+  // node already follows the table's changes, so that it is ready for its first slot (F19).
   bool awaits_slots() const {
     return store.mirror != nullptr && server.lifecycle.has_data() && server.cluster.shows_slots() &&
            !server.replication.is_replica.load() && !server.cluster.is_down.load() &&
@@ -37,20 +39,20 @@ struct StoreContext {
   }
 
   // Locks the shard and runs f(Shard&, MapNumber, Effects*). Returns false without running `f` if
-  // the store is no longer in force, or is stopping.
+  // the map no longer uses this store, or the store is stopping.
   template <typename F>
   bool with_own_shard(size_t index, F f) {
     bool is_in_force = false;
     const auto run = [&](Effects* effects) {
       const MapNumber map = server.maps.in_force().find(store.name);
-      is_in_force = server.stores.of(map) == &store;
+      is_in_force = server.maps.store_of(map) == &store;
       if (is_in_force) f(*server.shards[index], map, effects);
     };
     if (!stops.load()) with_shard(server, index, run, &stops);
     return is_in_force;
   }
   // Like with_own_shard(), for an `f` that changes keys. It also returns false without running `f`
-  // if the role has ended, or while writes are paused.
+  // if the node's role has changed, or while writes are paused.
   template <typename F>
   bool change_own_shard(size_t index, uint64_t role_epoch, F f) {
     bool may = false;
@@ -66,9 +68,18 @@ struct StoreContext {
     if (!store.source.follows) return remove_key(server, 0, key, effects, Notifies::kNo);
     drop_row(shard, key);
   }
-  // Like forget(), when no unsent change stands for the key any more. A mirror keeps it (F16).
+  // Like forget(), after the key's write has finished or was given up. A mirror (a full copy of a
+  // table) must not lose keys, so it undoes the write in memory and reloads the row instead (F16).
   void forget_write(Shard& shard, const Key& key, Effects* effects) {
     if (!disown_write(server, store, key)) forget(shard, key, effects);
+  }
+  // Removes replicated metadata such as "columns:users" (for the prefix "columns:") if the map
+  // "users" no longer has a store. REQUIRES: shard 0 is locked.
+  void remove_records_of_gone_maps(Bytes prefix, Effects* effects) {
+    for (const auto& [name, text] : server.replica_set_records.all(prefix)) {
+      const MapNumber map = server.maps.in_force().find(Bytes(name).substr(prefix.size()));
+      if (server.maps.store_of(map) == nullptr) server.replica_set_records.set(effects, name, {});
+    }
   }
 };
 

@@ -7,10 +7,11 @@
 
 namespace cobnut::store {
 
-// A Redis server may be the store. Its errors about its own state say nothing against a value.
+// A Redis server may be the store. Its errors about its own state, such as LOADING or OOM, mean
+// that it is unavailable, and not that it refuses a value.
 StoreFailure failure_in(Bytes error) {
   using Failure = StoreFailure::Kind;
-  constexpr size_t kCauseShown = 300;  // bytes
+  constexpr size_t kCauseShown = 300;  // A longer cause is cut to this many bytes.
   constexpr int64_t kSlowDownMostMs = 600'000;
   constexpr Bytes kAwayCodes[] = {"TRYAGAIN", "LOADING", "BUSY",       "READONLY",    "OOM",
                                   "NOAUTH",   "NOPERM",  "WRONGPASS",  "MISCONF",     "MASTERDOWN",

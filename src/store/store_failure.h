@@ -12,19 +12,19 @@ namespace cobnut::store {
 struct StoreFailure {
   enum class Kind : uint8_t {
     kUnavailable,  // The store cannot be used now. A write may have happened nevertheless.
-    kFenced,       // Another server has taken this server's name in the store.
+    kFenced,       // Another server has taken this server's writer lock in the store.
     // The remaining kinds are answers of a working store, so the session goes on.
     kRefused,   // The store does not accept a key or a value.
-    kChanged,   // The row no longer has the value that the write has built on.
-    kFailed,    // The cause may lie in a key or in the store.
+    kChanged,   // The row no longer has the value that the write was computed from.
+    kFailed,    // The error does not say whether one key or the whole store is at fault.
     kTryAgain,  // A row is locked, or the store has not begun the request.
     kSlowDown,  // The store asks for fewer requests.
-    kUnmarked,  // The batch could not leave its id in cobnut_writers, and is rolled back.
+    kUnmarked,  // The batch rolled back, as its id could not go into the SQL table cobnut_writers.
   };
   Kind kind;
   std::string cause;
   int64_t wait_ms = 0;  // the pause that kSlowDown asks for, or 0 if it names none
-  // Whether it is certain that nothing was written, though the session ends.
+  // For kUnavailable and kFenced: whether it is certain that the store has written nothing.
   bool is_unstored = false;
 
   bool ends_session() const { return kind == Kind::kUnavailable || kind == Kind::kFenced; }

@@ -17,11 +17,11 @@ void StoreHealth::note_success(Side side, Operation what) {
     return;
   logged_[side].reset();
   lock.unlock();
-  log::info("store", "the store of map '%s' %s again", shown_name_.c_str(),
+  log::info("store", "the store of map '{}' {} again", shown_name_,
             side == kLoads ? "is reachable" : "accepts writes");
 }
 
-// The cause of a failed request may quote a key or a value.
+// The cause of a failed request is logged as user data, because it may quote a key or a value.
 void StoreHealth::note_failure(Side side, Operation what, const std::string& cause) {
   MutexLock lock(mutex_);
   last_error_ = outage_causes_[side] = cause;
@@ -33,9 +33,9 @@ void StoreHealth::note_failure(Side side, Operation what, const std::string& cau
   failures_.fetch_add(1);
   if (counts) failures_in_a_row_[side].fetch_add(1);
   if (is_logged) return;
-  log::warning("store", "the store of map '%s' %s: %s", shown_name_.c_str(),
+  log::warning("store", "the store of map '{}' {}: {}", shown_name_,
                side == kLoads ? "is unreachable" : "does not accept writes",
-               (what == Operation::kSession ? cause : log::user_data(cause, cause.size())).c_str());
+               what == Operation::kSession ? cause : log::user_data(cause, cause.size()));
 }
 
 void StoreHealth::note_session(bool is_outbox_empty) {
@@ -57,7 +57,7 @@ void StoreHealth::note_error(const std::string& cause) {
   last_error_ = cause;
 }
 
-// The log gets one line a second at most. MAP.STORE lists all keys that are set aside.
+// The log gets one line a second at most. MAP.STORE lists all keys that are dead-lettered.
 void StoreHealth::note_refusal(const std::string& key, const std::string& cause) {
   rows_refused_.fetch_add(1);
   const int64_t now_ms = monotonic_clock_ms();
@@ -66,24 +66,23 @@ void StoreHealth::note_refusal(const std::string& key, const std::string& cause)
   if (now_ms - refusal_logged_ms_ < 1000) return;
   refusal_logged_ms_ = now_ms;
   lock.unlock();
-  log::warning("store", "the store of map '%s' has refused the key '%s': %s", shown_name_.c_str(),
-               log::user_data(key, kKeyShownInLog).c_str(),
-               log::user_data(cause, cause.size()).c_str());
+  log::warning("store", "the store of map '{}' has refused the key '{}': {}", shown_name_,
+               log::user_data(key, kKeyShownInLog), log::user_data(cause, cause.size()));
 }
 
 void StoreHealth::set_fenced(bool fenced) {
   if (is_fenced_.exchange(fenced) || !fenced) return;
   log::warning("store",
-               "another server writes to the store of map '%s' under the same name, so this one "
-               "sends nothing. Give them different store-writer names, or send MAP.STORE "
-               "RETRY to the one that should write",
-               shown_name_.c_str());
+               "another server writes to the store of map '{}' under the same name, so this one "
+               "sends nothing. Give them different store-writer names, or send MAP.STORE RETRY to "
+               "the one that should write",
+               shown_name_);
 }
 
 void StoreHealth::set_held_back(const char* why) {
   if (held_back_.exchange(why) == why || why == nullptr) return;
   note_error(why);
-  log::warning("store", "the map '%s' sends nothing: %s", shown_name_.c_str(), why);
+  log::warning("store", "the map '{}' sends nothing: {}", shown_name_, why);
 }
 
 void StoreHealth::set_writers_flaw(const std::string& warning) {
@@ -91,8 +90,8 @@ void StoreHealth::set_writers_flaw(const std::string& warning) {
   if (std::exchange(writers_flaw_, warning) == warning) return;
   lock.unlock();
   if (warning.empty())
-    return log::info("store", "map '%s' uses the table cobnut_writers now", shown_name_.c_str());
-  log::warning("store", "the writer of '%s': %s", shown_name_.c_str(), warning.c_str());
+    return log::info("store", "map '{}' uses the table cobnut_writers now", shown_name_);
+  log::warning("store", "the writer of '{}': {}", shown_name_, warning);
 }
 
 void StoreHealth::set_held_up(const std::string& key) {
@@ -100,16 +99,16 @@ void StoreHealth::set_held_up(const std::string& key) {
   const bool was_held_up = !std::exchange(held_up_by_, key).empty();
   lock.unlock();
   if (was_held_up || key.empty()) return;
-  log::warning("store", "the writes of map '%s' are held up by '%s', which the store does not take",
-               shown_name_.c_str(), log::user_data(key, kKeyShownInLog).c_str());
+  log::warning("store", "the writes of map '{}' are held up by '{}', which the store does not take",
+               shown_name_, log::user_data(key, kKeyShownInLog));
 }
 
 void StoreHealth::note_lost_commits() {
   lost_commits_.fetch_add(1);
   log::warning("store",
-               "the database of map '%s' has lost commits: it lacks writes that it had confirmed, "
+               "the database of map '{}' has lost commits: it lacks writes that it had confirmed, "
                "as after a restore or a failover to a standby that was behind",
-               shown_name_.c_str());
+               shown_name_);
 }
 
 std::string StoreHealth::last_error() const {

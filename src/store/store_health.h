@@ -14,7 +14,7 @@
 
 namespace cobnut::store {
 
-constexpr size_t kKeyShownInLog = 128;  // bytes
+constexpr size_t kKeyShownInLog = 128;  // The log shows at most this many bytes of a key.
 
 class StoreHealth {
  public:
@@ -24,27 +24,29 @@ class StoreHealth {
   enum Side : uint8_t { kLoads, kWrites };
   // The kind of operation that has worked or failed.
   enum class Operation : uint8_t {
-    kSession,  // a ping or a fence
+    kSession,  // a ping, or taking the writer lock
     kRequest,  // a query or a batch
-    kSameKey,  // a request whose keys may be to blame; only the first such failure counts
+    kSameKey,  // a request whose key may be at fault; it counts only as the first failure in a row
   };
-  // Ends a run of failures. If a request has failed, only a successful request is logged as the
-  // recovery, and a ping is not.
+  // Resets the count of failures in a row, and logs the recovery if a failure was logged. After a
+  // failed request, a mere ping or lock (kSession) logs no recovery, since requests may still fail.
   void note_success(Side side, Operation what);
   void note_failure(Side side, Operation what, const std::string& cause);
-  // Notes that the writer's session works. After two seconds without a failure that counts, this
-  // ends an outage, so that a few bad keys cannot keep write-throughs out for long.
+  // Notes that the writer's connection works. With no pending writes, that counts as a success.
+  // Otherwise it lifts an outage once no failure has been counted for two seconds. This is needed
+  // because no write-through is sent during an outage, so none could succeed and end it.
   void note_session(bool is_outbox_empty);
   void note_duration(Side side, int64_t us);  // Records how long one request took.
   void note_error(const std::string& cause);  // Records an error that is not the store's fault.
   void note_refusal(const std::string& key, const std::string& cause);
   void set_fenced(bool fenced);
-  // Says why this server leaves the store to another one, which counts as fenced. nullptr ends it.
+  // Records why this server must not write to the store, for example because it is a staging copy.
+  // is_fenced() is then true, until this function is called with nullptr.
   void set_held_back(const char* why);
-  // An empty text clears these two.
+  // The next two setters clear their state when they get an empty text.
   void set_writers_flaw(const std::string& warning);  // why cobnut_writers cannot be used
-  void set_held_up(const std::string& key);           // the key for whose write others wait
-  void note_lost_commits();  // The database lacks a batch that it has confirmed.
+  void set_held_up(const std::string& key);           // the key whose write holds up others
+  void note_lost_commits();  // Notes that the database has lost a batch that it had confirmed.
 
   bool is_failing(Side side) const { return failures_in_a_row_[side].load() > 0; }
   bool is_fenced() const { return is_fenced_.load() || held_back_.load() != nullptr; }
@@ -66,13 +68,14 @@ class StoreHealth {
   std::atomic<const char*> held_back_{nullptr};
   mutable Mutex mutex_;
   std::string last_error_ GUARDED_BY(mutex_);
-  // By Side. Unlike last_error_, these are not the refusal of some key.
+  // The cause of the last failure of loads and of writes, indexed by Side. Unlike last_error_,
+  // these never hold the refusal of a single key.
   std::array<std::string, 2> outage_causes_ GUARDED_BY(mutex_);
   std::string writers_flaw_ GUARDED_BY(mutex_), held_up_by_ GUARDED_BY(mutex_);
   int64_t refusal_logged_ms_ GUARDED_BY(mutex_) = 0;
-  // When the last failure of writes came that was counted towards an outage.
+  // When the last write failure that counted towards an outage happened.
   int64_t counted_ms_ GUARDED_BY(mutex_) = 0;
-  // For each side, the kind of the failure that was logged, until its recovery is logged too.
+  // For each Side, the operation whose failure was logged. Logging the recovery clears the entry.
   std::array<std::optional<Operation>, 2> logged_ GUARDED_BY(mutex_);
 };
 

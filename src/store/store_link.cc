@@ -87,8 +87,10 @@ MaybeStoreFailure StoreLink::ping() {
   return failed;
 }
 
-// PEXPIRETIME also distinguishes a row whose columns are all NULL from a missing row. So a SQL
-// mirror without an expiry column needs that only if it writes, or has got an empty hash.
+// A load usually also sends PEXPIRETIME for each key. A read-only mirror (a full copy of a SQL
+// table) omits that command if the table has no expiry column. But HGETALL returns an empty hash
+// both for a missing row and for a row of NULLs. So after an empty hash, the load is repeated with
+// PEXPIRETIME, which returns -2 only for a missing row.
 MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, std::vector<LoadResult>* results) {
   if (!source_.mirrors || !source_.is_sql() || store_.has_expiry || store_.writes())
     return load(keys, true, results);
@@ -143,12 +145,11 @@ MaybeStoreFailure StoreLink::load(std::span<const Bytes> keys, bool asks_expiry,
   return source_.socket_path().empty() ? std::nullopt : redis_.complete(incomplete, has_hashes);
 }
 
-// Decides which expiry time to send with each write of this link. A PUT command can leave the row's
-// expiry unchanged. A write of the whole row cannot, so if it must keep the expiry, this function
-// first reads that from the store.
+// Sets RowWrite::expiry_ms for this link's writes. Writing a whole row overwrites its expiry. So if
+// such a write must keep the expiry, the current one is first read with PEXPIRETIME.
 //
-// If the row has expired meanwhile, the store reports it as missing. Its key has then expired too.
-// The write carries the key's past expiry time, so that it does not bring the row back.
+// If the row has expired meanwhile, the write gets the key's past expiry time, so that it does not
+// bring the row back.
 MaybeStoreFailure StoreLink::find_expiries(std::span<RowWrite> writes) {
   const int64_t now_ms = wall_clock_ms();
   std::vector<RowWrite*> asking;
@@ -179,16 +180,17 @@ MaybeStoreFailure StoreLink::find_expiries(std::span<RowWrite> writes) {
   return std::nullopt;
 }
 
-// Returns true if the write names only the changed parts of its row (O8). A user's own SQL or
-// program gets the whole row, and so does a hash that version 0.1.0 has logged.
+// Returns true if the write names only the changed parts of its row (O8). The whole row is sent if
+// the map uses custom SQL or a store that is not SQL. It is also sent for a hash write from an AOF
+// of version 0.1.0, which does not list the changed fields.
 bool StoreLink::sends_parts(const RowChange& change) const {
   return store_.takes_parts && change.kind == RowChange::Kind::kPut &&
          (change.scope != RowChange::Scope::kWhole || change.row.kind == StoreRow::Kind::kString);
 }
 
-// Adds a WAS condition for each old value that the write was computed from, so that the store takes
-// the write only if the row still has that value (O19). If a client has created the key, the
-// condition is that the column has no value.
+// Queues "WAS key field old" for each value that the write was computed from, as in an HINCRBY. The
+// store takes the write only if the field still equals `old` (O19). Without `old`, the field must
+// have no value.
 void StoreLink::add_conditions(const RowWrite& write) {
   const RowChange& change = *write.change;
   for (const RowChange::Basis& basis : change.bases) {
@@ -227,7 +229,8 @@ void StoreLink::add_parts(const RowWrite& write) {
   }
   const std::string pairs = std::to_string((argv.size() - head) / 2);
   argv[head - 1] = pairs;
-  // UPDATE never inserts a row (O16). A write that sets no value inserts nothing anyway.
+  // With UPDATE instead of PATCH, the store never inserts, so a partial write cannot bring back a
+  // deleted row (O16). A write that sets no value inserts nothing anyway.
   if (change.needs_row() && argv.size() > head) argv[2] = "UPDATE";
   argv.insert(argv.end(), removed.begin(), removed.end());
   add(argv);
@@ -244,7 +247,7 @@ void StoreLink::add_whole(const RowWrite& write) {
     return add(std::span(argv).first(expiry_ms == kNoExpiry ? 3 : 5));
   }
   if (write.change->kind != RowChange::Kind::kExpire) add({"DEL", key});
-  // Redis has no hash without fields, so there the DEL stands alone.
+  // Redis has no hash without fields, so for an empty hash it gets only the DEL.
   if (row.kind == StoreRow::Kind::kHash && (!row.texts.empty() || source_.socket_path().empty())) {
     std::vector<Bytes> argv = {"HSET", key};
     argv.insert(argv.end(), row.texts.begin(), row.texts.end());
@@ -309,8 +312,10 @@ MaybeStoreFailure StoreLink::end_write(std::span<const RowWrite> writes,
     if (rest.size() < write.commands) return broken(kUnexpected);
     const auto own = rest.first(write.commands);
     rest = rest.subspan(write.commands);
-    // If a client has created a key and then removed all fields that it set, the store inserts no
-    // row. The key must then also lose the column defaults that it was given.
+    // Two replies to PUT show that the row may differ from the cached key, and set has_defaults.
+    // The reply 2 means that the database has filled in or rounded a value. The reply 0 for a new
+    // key means that the write set no field, so no row was inserted, although the cached key holds
+    // the column defaults.
     const bool is_new = write.change->scope >= RowChange::Scope::kCreate;
     RowWriteResult& result = results->emplace_back(RowWriteResult{
         first_error(own),
@@ -354,9 +359,9 @@ MaybeStoreFailure StoreLink::claim(Bytes name, Bytes owner, Claim* claim) {
   return std::nullopt;
 }
 
-// Lets this connection share the lock that the writer's first connection holds. The reply on the
-// first connection is not read meanwhile. So the timeout is short, in case a connection pooler has
-// no free connection.
+// Lets this second connection share the writer lock, while the first one runs a slow write. The
+// timeout is short, because a connection pooler may keep JOIN waiting, and this thread cannot read
+// the slow write's reply meanwhile.
 MaybeStoreFailure StoreLink::join(Bytes name, Bytes owner) {
   constexpr int64_t kJoinMs = 2000;
   fenced_on_ = 0;
@@ -485,8 +490,8 @@ int64_t StoreLink::usual_timeout_ms() const {
   return std::max(kDriverLeastMs, store_.tuning.timeout_ms.load());
 }
 
-// Sends the commands that were added. If the link has fenced and has since lost that connection,
-// the request fails instead of reconnecting, because a new connection would not hold the lock.
+// Sends the commands that were added. If the link has lost the connection that held its writer
+// lock, the request fails instead of reconnecting, because a new connection would lack the lock.
 void StoreLink::ask(int64_t timeout_ms, bool selects_map) {
   MaybeStoreFailure failed = connection_.prepare(program_, timeout_ms, fenced_on_);
   if (!failed && selects_map) failed = select_map();
@@ -500,7 +505,8 @@ MaybeStoreFailure StoreLink::select_map() {
   if (defined_on_ != connection_.number()) words = program_.words_of_map();
   std::vector<Bytes> argv = {"USE", id};
   argv.insert(argv.end(), words.begin(), words.end());
-  connection_.map_id = StoreConnection::kUnknownMap;  // A failed USE leaves no map current.
+  // If USE fails, the connection has no selected map.
+  connection_.map_id = StoreConnection::kUnknownMap;
   if (MaybeStoreFailure failed = connection_.tell(argv)) return failed;
   if (MaybeStoreFailure failed = first_error(replies_)) return failed;
   defined_on_ = connection_.number();

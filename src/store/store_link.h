@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "resp/reply_parser.h"
-#include "server_state/stores.h"
+#include "server_state/store.h"
 #include "store/redis_store.h"
 #include "store/retry_rules.h"
 #include "store/store_connection.h"
@@ -27,22 +27,24 @@ struct RowWrite {
   StoreLink* link;
   Bytes key;
   const RowChange* change;
-  // The key's previous write in the same transaction, if nothing else can have changed the row
-  // since. The store need not check the values that this previous write has set.
+  // The key's previous write in this transaction, or nullptr if the row may have changed since. If
+  // `before` has just set a field, this write need not ask the store to check that field's value.
   const RowChange* before = nullptr;
 
   // begin_write() sets the remaining fields.
   std::optional<int64_t> expiry_ms;  // It is empty if the row keeps its own expiry.
-  bool has_parts = false;            // whether only the changed parts are sent, with PUT
+  bool has_parts = false;            // whether a PUT command sends only the changed columns
   size_t commands = 0;               // how many replies within EXEC belong to this write
 };
 
 // The writes of one batch. All their links share a connection.
 struct WriteTransaction {
   std::vector<RowWrite> writes;
-  // No delete of the transaction may destroy the rows of these keys (O15).
+  // Keys whose rows must survive: the store refuses the transaction if a delete cascades to one of
+  // these rows (O15).
   std::vector<std::pair<StoreLink*, std::string>> kept;
-  // If these rows cannot be checked, nothing is sent, and this counts as the store's answer.
+  // It is set if the store cannot check that the rows in `kept` survive the deletes. The
+  // transaction is then not sent, and fails with this error.
   MaybeStoreFailure refusal;
   // Whether the store may retry a refused write after the later writes of the transaction.
   bool may_reorder = false;
@@ -57,16 +59,16 @@ struct RowWriteResult {
   };
   MaybeStoreFailure failed;
   bool has_defaults = false;  // whether the row has got values that the write did not name
-  // The current values of the cells that no longer have what the write has built on (O19).
+  // The row's actual values where the write expected others, such as 10 for an INCR from 5 (O19).
   std::vector<Cell> changed;
 };
 
 struct DatabaseClock {
-  std::string database;  // It identifies the database, and differs after its failover.
+  std::string database;  // an id of the database server, which changes with a database failover
   int64_t unix_ms = 0;
 };
 
-// The rows that a scan has passed, because they have no usable key.
+// The rows that a scan has skipped, because they have no usable key.
 struct KeylessRows {
   uint64_t count = 0;
   std::string example;
@@ -81,51 +83,55 @@ class StoreLink {
   StoreLink& operator=(const StoreLink&) = delete;
 
   MaybeStoreFailure ping();
-  // Gives each key a result, unless the whole query fails. In all calls, keys have the prefix of
-  // their map, whether or not the store sees that prefix.
+  // Loads the rows of `keys`, with one result for each key, unless the whole query fails. In all
+  // methods of this class, keys include their map's prefix, even if the store never sees it.
   MaybeStoreFailure load(std::span<const Bytes> keys, std::vector<LoadResult>* results);
-  // Sends the transaction, and does not wait for its answer. REQUIRES: each of its links has
-  // fenced.
+  // Sends the transaction, and does not wait for its answer. REQUIRES: each write's link holds its
+  // map's writer lock in the store.
   void begin_write(WriteTransaction& transaction);
   // Waits for the answer to begin_write(), unless it has already come. If it returns kChanged,
   // nothing was stored, and the results name the cells that have changed.
   MaybeStoreFailure end_write(std::span<const RowWrite> writes,
                               std::vector<RowWriteResult>* results);
-  // Takes the name by force, which ends the session of any other holder (O7). It also succeeds with
-  // a store that does not know FENCE.
+  // Takes the writer lock `name` by force. That disconnects the previous holder, so none of its
+  // batches can commit later (O7). A store without the command FENCE only has to answer a ping.
   MaybeStoreFailure fence(Bytes name, Bytes owner);
-  // Who had the name last: this owner (kKept), nobody that the store knows of (kFree), or another
-  // owner (kUsed).
+  // Says who held the writer lock last: this owner (kKept), nobody that the store knows of (kFree),
+  // or another owner (kUsed).
   enum class Claim : uint8_t { kKept, kFree, kUsed };
   bool knows_claims() const { return source_.is_sql(); }
-  // Takes the name unless another server holds it. REQUIRES: knows_claims()
+  // Takes the writer lock `name` unless another server holds it. REQUIRES: knows_claims()
   MaybeStoreFailure claim(Bytes name, Bytes owner, Claim* claim);
-  // Lets this link share the name that another link of this server holds.
+  // Lets this link share the writer lock that another link of this server holds.
   MaybeStoreFailure join(Bytes name, Bytes owner);
   // Reads the names of the table's columns. It leaves `names` alone if the store does not tell
   // them.
   MaybeStoreFailure columns(std::optional<std::vector<std::string>>* names);
-  // Reads the encoded TypedColumns. `is_cached`: they are those that this link's last request has
-  // found, and the database is not asked. REQUIRES: Store::has_typed_columns()
+  // Reads the encoded column types. With `is_cached`, the store does not ask the database, and
+  // returns the types that it saw during this link's last request.
+  // REQUIRES: Store::has_typed_columns()
   MaybeStoreFailure types(bool is_cached, std::string* encoded);
   MaybeStoreFailure catalog(TableCatalog* catalog);  // REQUIRES: knows_claims()
-  // These two set `flaw` to a warning if cobnut_writers cannot be used, and else clear it.
-  // REQUIRES: knows_claims()
+  // inspect_writers() and adopt() set `flaw` to a warning if the SQL table cobnut_writers cannot be
+  // used, and otherwise clear it. REQUIRES: knows_claims()
   MaybeStoreFailure inspect_writers(std::string* flaw);
-  // Gives the rows of the name to the owner, and reads their ids. A missing row gets `new_id`.
+  // The SQL table cobnut_writers has one row for each session of the writer `name`. This assigns
+  // those rows to `owner`. `ids` gets the id of each session's last committed batch. A missing row
+  // is created with `new_id`.
   MaybeStoreFailure adopt(Bytes name, Bytes owner, Bytes new_id,
                           std::array<std::string, kWriterSessions>* ids, std::string* flaw);
-  // Reads one page of the table's keys. A scan begins and ends with the cursor "0".
-  // It adds to `keyless`, if that is given and the store is SQL.
+  // Reads one page of the table's keys. A scan begins and ends with the cursor "0". A SQL store
+  // also counts its rows without a usable key in `keyless`, if that is given.
   MaybeStoreFailure scan(std::string* cursor, size_t count, std::vector<std::string>* keys,
                          KeylessRows* keyless = nullptr);
   MaybeStoreFailure clock(DatabaseClock* clock);  // REQUIRES: knows_claims()
-  // Asks how a mirror of this store learns of changes, and why.
+  // Asks how a mirror (a full copy of the table) can learn of changed rows. `cause` gets the
+  // store's reason for choosing that method.
   MaybeStoreFailure method(MirrorMethod* method, std::string* cause);
-  // Returns true if the connection on which this link has fenced is gone.
+  // Returns true if the connection on which this link took the writer lock is gone.
   bool has_lost_name() const { return fenced_on_ != 0 && fenced_on_ != connection_.number(); }
   void forget_name() { fenced_on_ = 0; }
-  void release();  // Removes the map from a shared connection.
+  void release();  // Tells the store on a shared connection to unlock and forget this map.
 
  private:
   MaybeStoreFailure load(std::span<const Bytes> keys, bool asks_expiry,
@@ -152,12 +158,12 @@ class StoreLink {
   StoreProgram& program_;
   const Store& store_;
   const StoreSource& source_;
-  const std::string stripped_;  // the prefix of keys that the store does not see
+  const std::string stripped_;  // the prefix that is cut off each key before it is sent
   StoreConnection& connection_;
   const std::vector<ParsedReply>& replies_ = connection_.replies();
   const uint64_t map_id_;
-  // The StoreConnection::number() of the socket on which the map was defined, and of the one on
-  // which it has fenced. Each is 0 if there is none.
+  // These identify sockets by their StoreConnection::number(), or are 0. The map's settings were
+  // sent on the socket defined_on_, and its writer lock was taken on the socket fenced_on_.
   uint64_t defined_on_ = 0, fenced_on_ = 0;
   RedisStore redis_{{[this](std::span<const Bytes> argv) { add(argv); },
                      [this](std::span<const ParsedReply>* replies) {

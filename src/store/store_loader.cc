@@ -21,9 +21,10 @@ namespace {
 constexpr int64_t kProbeEveryMs = 1000;
 constexpr int64_t kLoaderSleepMs = 100;
 
-// A fill ends at this share of the tier's size, well before the collector begins to evict.
+// MAP.LOAD stops when live values take this share of the disk tier, well before the tier's garbage
+// collector begins to evict keys.
 constexpr uint64_t kFilledPercent = 75;
-// The time to make room for one row, before clients get a turn.
+// MAP.LOAD moves values to disk for at most this long for one row, and then lets clients run.
 constexpr int64_t kDemotionUs = 1000;
 
 tier::Room demote_for_row(Server& server, DemotionRound round) {
@@ -36,9 +37,9 @@ tier::Room demote_for_row(Server& server, DemotionRound round) {
   return end == DemotionRound::End::kExhausted ? tier::Room::kNo : tier::Room::kSoon;
 }
 
-// Whether MAP.LOAD may keep one more row. It demotes values for that, but evicts no key.
-// REQUIRES: a loop holds all shards.
-// kSoon: the caller unlocks the shards, awaits room in the tier's writer, and asks again.
+// Returns whether one more row of MAP.LOAD fits into memory. It may move values to the disk tier,
+// but evicts no key. kSoon means: unlock the shards, wait for the disk, and call again. REQUIRES:
+// an event loop has locked all shards.
 tier::Room make_room_for_row(Server& server, MapNumber map) {
   DEBUG_ASSERT(server.shards.are_all_held());
   const MapTable& maps = server.maps.in_force();
@@ -69,15 +70,17 @@ void StoreLoader::wake() {
 
 bool StoreLoader::begin_fill() { return !is_filling_.exchange(true); }
 
-// No load may come before the fence (O7). A server that another one has fenced writes nothing, so
-// it may load.
+// If the map also writes, loads wait until this node has the store's writer lock. Otherwise a late
+// write of the previous master could make a loaded row stale (O7). If another server keeps the lock
+// (is_fenced()), loads run anyway.
 bool StoreLoader::may_ask() const {
   return !context_.store.writes() || context_.health.is_fenced() ||
          context_.store.progress.fenced_role_epoch.load() ==
              context_.server.replication.role_epoch.load();
 }
 
-// Without a stream the rows would soon be dropped. During a reset no load may begin (F4).
+// If the map follows its database's changes, MAP.LOAD waits until the change stream is connected.
+// Connecting invalidates all keys of the map, so rows loaded sooner would be dropped (F4).
 bool StoreLoader::may_fill() const {
   const uint64_t role_epoch = context_.server.replication.role_epoch.load();
   return !context_.store.source.follows ||
@@ -101,12 +104,13 @@ void StoreLoader::run(size_t index) {
     const bool is_due =
         !has_probed || (is_failing() && monotonic_clock_ms() - probed_ms >= kProbeEveryMs);
     if (!query.empty()) {
-      wake();  // another thread takes the rest
+      wake();  // Another thread takes the loads that are still queued.
       ask(link, query);
       if (context_.store.mirror != nullptr) context_.mirror_thread.wake();
     } else if (index == 0 && is_due) {
       const MaybeStoreFailure failed = link.ping();
-      if (context_.stops.load()) return;  // The stop fails a ping, and the store is not to blame.
+      // A ping fails when the map stops, and the store is not to blame for that.
+      if (context_.stops.load()) return;
       if (failed) {
         context_.health.note_failure(StoreHealth::kLoads, StoreHealth::Operation::kSession,
                                      failed->cause);
@@ -126,7 +130,8 @@ void StoreLoader::run(size_t index) {
   }
 }
 
-// A load for which nobody waits any more is not asked.
+// Takes the loads for the next query from the queue. A load fails at once, without a query, if
+// nobody waits for it any more or the store has an outage.
 std::vector<FetchPointer> StoreLoader::next_query() {
   const int64_t now_ms = monotonic_clock_ms();
   const bool may = may_ask();
@@ -150,7 +155,8 @@ std::vector<FetchPointer> StoreLoader::next_query() {
   return query;
 }
 
-// If one key fails a query, the others are asked without it.
+// Sends one query and answers its loads. If one key may have failed the whole query, each half is
+// asked again, so that the other keys still get their rows.
 void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   std::vector<Bytes> keys;
   keys.reserve(loads.size());
@@ -174,7 +180,8 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
     note_failure(*loads[0], *results[0].failed);
   }
   for (size_t i = 0; i < loads.size(); i++) {
-    // A user's program may refuse a query for any reason.
+    // is_refused means that this key's row is at fault. If the whole query was refused, the row is
+    // blamed only in a SQL store. A user's store program may refuse a query for any reason.
     loads[i]->is_refused = results[i].failed &&
                            results[i].failed->kind == StoreFailure::Kind::kRefused &&
                            (results[i].is_of_key || context_.store.source.is_sql());
@@ -182,7 +189,8 @@ void StoreLoader::ask(StoreLink& link, std::span<const FetchPointer> loads) {
   }
 }
 
-// A store that is said to be unavailable, and yet answers a ping, may fail for one key alone.
+// Returns true if a single key may have caused the failure of the query. One key can even make the
+// store seem unavailable, so after such a failure a ping tests whether the store is up.
 bool StoreLoader::may_be_key_specific(StoreLink& link, std::span<const FetchPointer> loads,
                                       const StoreFailure& failure) const {
   if (!failure.ends_session()) return failure.kind != StoreFailure::Kind::kSlowDown;
@@ -194,7 +202,9 @@ bool StoreLoader::may_be_key_specific(StoreLink& link, std::span<const FetchPoin
          context_.health.outage(StoreHealth::kLoads).empty() && !link.ping();
 }
 
-// One key that fails again and again makes no outage, and neither does a store that answers.
+// Reports a failed load to StoreHealth, which marks the store as unreachable after too many
+// failures in a row. Repeated failures of one key do not add to that count. Errors from a store
+// that still answers do not add to it either, unless the store asks to slow down.
 void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
   using Kind = StoreFailure::Kind;
   if (context_.stops.load()) return;
@@ -210,7 +220,9 @@ void StoreLoader::note_failure(const Fetch& load, const StoreFailure& failure) {
                       failure.cause);
 }
 
-// The answer stays valid for a while, because its request may stand later in a pipeline.
+// Gives a load its row or error, and wakes the client requests that wait for the load. A woken
+// request may run late, after earlier commands of its pipeline. So the row stays usable until
+// fresh_until_ms.
 void StoreLoader::answer(Fetch& load, StoreRow row, std::string error) const {
   const Store& store = context_.store;
   load.answered_ms = monotonic_clock_ms();
@@ -224,7 +236,7 @@ void StoreLoader::answer(Fetch& load, StoreRow row, std::string error) const {
 
 // ---- MAP.LOAD
 
-// Loads the next page of the table. Returns false if the fill has ended.
+// Loads the next page of the table. Returns false if MAP.LOAD has ended.
 bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
   if (context_.server.pauses.has(PauseReason::kIndexBehind)) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -249,18 +261,18 @@ bool StoreLoader::fill_page(StoreLink& link, Fill& fill) {
   if (cause.empty() && fill.cursor != "0") return true;
   const std::string name = printable(context_.store.name);
   if (!cause.empty()) {
-    log::warning("store", "MAP.LOAD of map '%s' has stopped: %s", name.c_str(), cause.c_str());
+    log::warning("store", "MAP.LOAD of map '{}' has stopped: {}", name, cause);
   } else if (fill.failed_rows > 0) {
-    log::warning("store", "MAP.LOAD of map '%s' has ended without %llu rows that failed: %s",
-                 name.c_str(), static_cast<unsigned long long>(fill.failed_rows),
-                 log::user_data(fill.last_cause, fill.last_cause.size()).c_str());
+    log::warning("store", "MAP.LOAD of map '{}' has ended without {} rows that failed: {}", name,
+                 fill.failed_rows, log::user_data(fill.last_cause, fill.last_cause.size()));
   } else {
-    log::info("store", "MAP.LOAD has filled map '%s'", name.c_str());
+    log::info("store", "MAP.LOAD has filled map '{}'", name);
   }
   return false;
 }
 
-// These loads are registered in the shards like all others, so that a change cancels them (O3).
+// Registers MAP.LOAD's loads in their shards, like the loads of cache misses, so that a client's
+// write of a key cancels its load (O3).
 std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> keys) {
   Server& server = context_.server;
   std::vector<FetchPointer> loads;
@@ -284,7 +296,7 @@ std::vector<FetchPointer> StoreLoader::begin_loads(std::span<const std::string> 
   return loads;
 }
 
-// It evicts nothing: a full map ends the fill.
+// Puts the loaded rows into memory. It evicts nothing, so it returns false if the map is full.
 bool StoreLoader::keep_rows(std::span<const FetchPointer> loads) {
   Server& server = context_.server;
   while (!context_.stops.load()) {
@@ -297,11 +309,12 @@ bool StoreLoader::keep_rows(std::span<const FetchPointer> loads) {
   return false;
 }
 
-// Takes the rows off the front of `left`. It runs on a loop, since admission reads the options.
+// Puts rows into memory while there is room, and removes them from the front of `left`. It runs on
+// an event loop, because admit_rows() reads the server's options.
 tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left, Effects* effects) {
   Server& server = context_.server;
   const MapNumber map = server.maps.in_force().find(context_.store.name);
-  if (server.stores.of(map) != &context_.store || server.replication.is_replica.load())
+  if (server.maps.store_of(map) != &context_.store || server.replication.is_replica.load())
     return tier::Room::kNo;
   Keys keys(server.shards, 0, server.shards[0]->keyspace.now_ms(), nullptr, effects);
   tier::Room room = tier::Room::kYes;
@@ -313,7 +326,7 @@ tier::Room StoreLoader::keep_while_room(std::span<const FetchPointer>& left, Eff
                            load->role_epoch == server.replication.role_epoch.load() &&
                            load->row.makes_key(keys.now_ms()) && !keys.peek(key);
     if (!is_wanted) continue;
-    // A change would have cancelled this load, so the row hides no unsent write (O2, O3).
+    // A client's write of the key would have cancelled this load, so no write is pending (O2, O3).
     ASSERT(shard.outbox.unsent(key.bytes) == nullptr);
     room = make_room_for_row(server, map);
     if (room != tier::Room::kYes) break;

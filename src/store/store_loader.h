@@ -1,6 +1,6 @@
-// Asks the store of one map for the keys that clients miss, and fills the map for MAP.LOAD. A few
-// threads each send one query of up to 100 keys at a time. They lock no shard for a miss, because
-// the waiting request itself puts the answer into the keyspace (executor/stores/store_gate.h).
+// Loads rows from the store of one map, for cache misses and for MAP.LOAD. Each of a few threads
+// asks for up to 100 keys at a time. After a miss, the waiting client request puts the row into the
+// keyspace (executor/stores/store_gate.h), so these threads need no shard lock for it.
 #pragma once
 
 #include <atomic>
@@ -20,16 +20,17 @@ class StoreLoader {
 
   explicit StoreLoader(StoreContext& context) : context_(context) {}
 
-  // Runs one of the threads until the store stops. The first thread also pings a failing store once
-  // a second, and the last one also serves MAP.LOAD.
+  // Runs loader thread `index` until the store stops. The first thread also pings a failing store
+  // once a second, and the last one also serves MAP.LOAD.
   void run(size_t index);
 
-  // -- Any thread may call these.
+  // -- Any thread may call the remaining public functions.
   bool submit(FetchPointer load);  // Queues a load. Returns false if the queue is full.
   void wake();
   bool begin_fill();  // Starts MAP.LOAD. Returns false if one is running already.
   bool is_filling() const { return is_filling_.load(); }
-  // Returns false while loads have to wait for the writer's fence (O7).
+  // Returns false until this node has locked the previous master out of the store. Loads wait for
+  // that, because a late write of that master would make their rows stale (O7).
   bool may_ask() const;
 
  private:
@@ -60,7 +61,7 @@ class StoreLoader {
   std::atomic<bool> is_filling_{false};
   Mutex mutex_;
   std::deque<FetchPointer> queued_ GUARDED_BY(mutex_);
-  std::string failed_key_ GUARDED_BY(mutex_);  // the last key whose load has failed by itself
+  std::string failed_key_ GUARDED_BY(mutex_);  // the key of the last failed load
 };
 
 }  // namespace cobnut::store

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mutex.h"
@@ -20,13 +21,12 @@
 #include "base/text.h"
 #include "base/thread.h"
 #include "resp/request_encoder.h"
-#include "store/child_program.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {
 
-// REQUIRES: the path fits.
+// REQUIRES: the path fits into sun_path.
 sockaddr_un address_of(const std::string& path) {
   DEBUG_ASSERT(path.size() < sizeof(sockaddr_un::sun_path));
   sockaddr_un address{.sun_family = AF_UNIX};
@@ -38,18 +38,18 @@ std::string path_of_descriptor(int descriptor) {
   return "/proc/self/fd/" + std::to_string(descriptor);
 }
 
-// The socket does not block.
-Result<int> connect_to_store(const std::string& path, const std::string& shown) {
+// Returns a non-blocking socket that is connected to `path`.
+Result<Descriptor> connect_to_store(const std::string& path, const std::string& shown) {
   Descriptor link(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   const sockaddr_un address = address_of(path);
   if (!link.is_open() ||
       connect(link.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
     return errno_error("cannot connect to " + shown);
-  return link.release();
+  return link;
 }
 
-// Binds the socket in a new private directory, and removes both names again. Returns a descriptor
-// through which this process can still connect.
+// Binds the socket in a new private directory, and then unlinks the socket and the directory.
+// Returns an O_PATH descriptor of the socket file, so this process can connect via /proc/self/fd.
 Result<int> listen_without_name(int socket) {
   const char* const temporary = getenv("TMPDIR");
   std::string directory;
@@ -72,20 +72,21 @@ Result<int> listen_without_name(int socket) {
   return file >= 0 ? Result<int>(file) : error;
 }
 
-// A line about one map states the map and its level (store_protocol/store_protocol.h).
+// Copies one line of cobnut-store's stderr into the log. A line about one map begins with the map's
+// name and a tab, and may have a tag for its log level (store_protocol/store_protocol.h).
 void log_child_stderr(const std::string& line) {
   const size_t tab = line.find('\t');
-  if (tab == Bytes::npos) return log::warning("store", "cobnut-store: %s", line.c_str());
+  if (tab == Bytes::npos) return log::warning("store", "cobnut-store: {}", line);
   const std::string map = line.substr(0, tab), text = line.substr(tab + 1);
   if (text.starts_with(kNoticeTag)) {
-    log::info("store", "cobnut-store of map '%s': %s", map.c_str(), &text[kNoticeTag.size()]);
+    log::info("store", "cobnut-store of map '{}': {}", map, &text[kNoticeTag.size()]);
   } else {
-    log::warning("store", "cobnut-store of map '%s': %s", map.c_str(), text.c_str());
+    log::warning("store", "cobnut-store of map '{}': {}", map, text);
   }
 }
 
-// Starts the thread that copies a pipe into the log, and returns the pipe's other end. That does
-// not block, so a log that hangs costs cobnut-store its lines, and holds up no request.
+// Starts the thread that copies a pipe into the log, and returns the pipe's writing end. That end
+// does not block. So if the log hangs, cobnut-store loses lines, but no request is held up.
 Result<Descriptor> start_logger(Thread* logger) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return errno_error("cannot make a pipe for cobnut-store");
@@ -94,16 +95,59 @@ Result<Descriptor> start_logger(Thread* logger) {
   Result<Thread> thread =
       start_thread("store-log", [pipe = reading.get()] { read_lines(pipe, log_child_stderr); });
   RETURN_IF_ERROR(thread);
-  static_cast<void>(reading.release());  // The thread closes it.
+  static_cast<void>(reading.release());  // read_lines() closes the reading end.
   *logger = std::move(*thread);
   return writing;
 }
 
 }  // namespace
 
-int64_t back_off_ms(uint32_t failures) {
-  return failures == 0 ? 0 : std::min<int64_t>(int64_t{100} << std::min(failures - 1, 9u), 30'000);
+std::vector<std::string> setting_words(const StoreSource& source, int64_t timeout_ms,
+                                       Bytes key_prefix) {
+  const Bytes read_only = source.write == StoreWrite::kNone ? "yes" : "no";
+  const Bytes follows = source.follows ? "yes" : "";
+  const Bytes mirrors = source.mirrors ? "yes" : "";
+  const Bytes zone = source.sql_time_zone == SqlTimeZone::kDatabase ? "database" : "";
+  const std::string timeout = to_text(std::max(timeout_ms, kDriverLeastMs));
+  const Bytes argv[] = {"address",    source.address,    "password-file", source.password_file,
+                        "ca-file",    source.ca_file,    "headers",       source.headers,
+                        "table",      source.table,      "columns",       source.columns,
+                        "load",       source.load_sql,   "save",          source.save_sql,
+                        "delete",     source.delete_sql, "read-only",     read_only,
+                        "key-prefix", key_prefix,        "timeout-ms",    timeout,
+                        "follow",     follows,           "follow-tables", source.follow_tables,
+                        "mirror",     mirrors,           "sql-time-zone", zone};
+  return {std::begin(argv), std::end(argv)};
 }
+
+Result<Descriptor> start_with_settings(ChildProcess& child, std::vector<std::string> argv,
+                                       Bytes settings, int errors, int listener) {
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) != 0) return errno_error("cannot make a pipe for cobnut-store");
+  Descriptor theirs(ends[0]), ours(ends[1]);
+  // The settings are at most 11 texts of 4 KiB, so they fit into the pipe and this does not block.
+  if (write(ours.get(), settings.data(), settings.size()) < 0)
+    return errno_error("cannot pass the settings to cobnut-store");
+  RETURN_IF_ERROR(child.start(std::move(argv), theirs.get(), errors, listener));
+  return ours;
+}
+
+void read_lines(int pipe, const std::function<void(const std::string&)>& take) {
+  constexpr size_t kToldLineBytesMax = 4096;
+  std::string line;
+  char piece[512];
+  for (ssize_t got = 0;
+       (got = read(pipe, piece, sizeof piece)) > 0 || (got < 0 && errno == EINTR);) {
+    for (ssize_t i = 0; i < got; i++) {
+      if (piece[i] != '\n') line += piece[i];
+      if (piece[i] == '\n' || line.size() == kToldLineBytesMax) take(std::exchange(line, {}));
+    }
+  }
+  if (!line.empty()) take(line);
+  close(pipe);
+}
+
+int64_t back_off_ms(uint32_t failures) { return Backoff(100, 30'000).after(failures); }
 
 // ---- cobnut-store
 
@@ -114,7 +158,7 @@ class StoreProgram::Process {
   explicit Process(std::string kind) : kind_(std::move(kind)) {}
   ~Process();
 
-  Result<int> connect(const std::string& shown_name);
+  Result<Descriptor> connect(const std::string& shown_name);
   void note_answer();
 
  private:
@@ -126,9 +170,9 @@ class StoreProgram::Process {
   Mutex mutex_;
   ChildProcess child_ GUARDED_BY(mutex_);
   Descriptor socket_file_ GUARDED_BY(mutex_);  // an O_PATH descriptor
-  Descriptor input_ GUARDED_BY(mutex_);        // the end of its stdin
-  Thread logger_ GUARDED_BY(mutex_);           // ends after the child
-  uint32_t starts_ GUARDED_BY(mutex_) = 0;     // since its last answer
+  Descriptor input_ GUARDED_BY(mutex_);        // the writing end of the child's stdin
+  Thread logger_ GUARDED_BY(mutex_);  // It copies the child's stderr, and ends after the child.
+  uint32_t starts_ GUARDED_BY(mutex_) = 0;  // starts of the child since its last reply
   int64_t started_ms_ GUARDED_BY(mutex_) = 0;
   std::string last_end_ GUARDED_BY(mutex_);
 };
@@ -142,8 +186,9 @@ std::shared_ptr<StoreProgram::Process> StoreProgram::Process::of(const StoreSour
 
 StoreProgram::Process::~Process() {
   const MutexLock lock(mutex_);
-  child_.kill();  // It keeps no state, and a driver may hang.
-  // A child that hangs in the kernel keeps its stderr open, so its logger cannot be joined.
+  // The child is killed, because it keeps no state, and its database driver may hang.
+  child_.kill();
+  // A child that hangs in the kernel keeps its stderr open, so logger_ would never end.
   if (child_.exists()) logger_.detach();
   close_all();
 }
@@ -176,8 +221,7 @@ Status StoreProgram::Process::keep_running(const std::string& shown_name) {
   close_all();
   if (status) {
     last_end_ = describe_child_end(*status);
-    log::warning("store", "map '%s': %s, and is started again", shown_name.c_str(),
-                 last_end_.c_str());
+    log::warning("store", "map '{}': {}, and is started again", shown_name, last_end_);
   }
   const int64_t now_ms = monotonic_clock_ms();
   if (now_ms < started_ms_ + back_off_ms(starts_)) return Error{last_end_};
@@ -188,7 +232,7 @@ Status StoreProgram::Process::keep_running(const std::string& shown_name) {
   return started;
 }
 
-Result<int> StoreProgram::Process::connect(const std::string& shown_name) {
+Result<Descriptor> StoreProgram::Process::connect(const std::string& shown_name) {
   const MutexLock lock(mutex_);
   RETURN_IF_ERROR(keep_running(shown_name));
   return connect_to_store(path_of_descriptor(socket_file_.get()), "cobnut-store");
@@ -226,17 +270,19 @@ std::vector<std::string> StoreProgram::words_of_map() const {
   return words;
 }
 
-Result<int> StoreProgram::connect() {
+Result<Descriptor> StoreProgram::connect() {
   const std::string path(source_.socket_path());
   if (!is_child()) return connect_to_store(path, path);
-  Result<int> link = process_->connect(shown_name_);
+  Result<Descriptor> link = process_->connect(shown_name_);
   if (!link.ok()) return link;
-  // A new socket has room for these. TIMEOUT brings the map's own timeout.
+  // Each connection begins with the map's name and settings. They fit into the empty socket buffer,
+  // so one send() is enough. The timeout kDriverLeastMs holds only until a TIMEOUT command sets the
+  // map's own.
   const Bytes name[] = {shown_name_};
-  const std::string greeting = encode_request(name) + settings_of(source_, kDriverLeastMs, {});
-  if (send(*link, greeting.data(), greeting.size(), MSG_NOSIGNAL) == std::ssize(greeting))
+  const std::string greeting =
+      encode_request(name) + encode_request(setting_words(source_, kDriverLeastMs, {}));
+  if (send(link->get(), greeting.data(), greeting.size(), MSG_NOSIGNAL) == std::ssize(greeting))
     return link;
-  close(*link);
   return Error{"cobnut-store has not taken the settings"};
 }
 

@@ -1,38 +1,61 @@
-// The program behind one store: cobnut-store, which the server starts and restarts, or one that
-// listens on a unix socket of its own. Maps with the same database and credentials share one
-// cobnut-store, which ends with the last of them. Any thread.
+// Connects to the program that serves one store. That is either cobnut-store, which the server
+// starts and restarts, or a user's program that listens on a unix socket. Maps with the same
+// database and credentials share one cobnut-store, which ends with the last of them. Any thread may
+// use this class.
 //
-// The socket of cobnut-store has no name, so no other process can reach it and a crash leaves no
-// file behind. Each connection begins with the settings of its map, so no password is in the
-// process list. It ends when its stdin closes. A thread copies its stderr into the log.
+// The socket file of cobnut-store is unlinked at once, so no other process can connect to it. A
+// map's settings go over the socket, not the command line, so `ps` shows no password. cobnut-store
+// exits when its stdin closes. A thread copies its stderr into the log.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "base/descriptor.h"
 #include "base/result.h"
 #include "config/map_definition.h"
-#include "store/child_program.h"
+#include "io/child_process.h"
 
 namespace cobnut::store {
 
-// How long to wait after so many failures in a row: from 0.1 s to 30 s.
+// The child process cobnut-store gets at least this timeout, even if clients wait less, because a
+// late answer still fills the cache.
+constexpr int64_t kDriverLeastMs = 10'000;
+
+// Returns a map's store settings as a flat list: "address", its value, "table", its value, ...
+std::vector<std::string> setting_words(const StoreSource& source, int64_t timeout_ms,
+                                       Bytes key_prefix);
+
+// Starts `child` with a pipe as its stdin, which holds `settings`. Returns the writing end of that
+// pipe. The child exits when that end is closed.
+Result<Descriptor> start_with_settings(ChildProcess& child, std::vector<std::string> argv,
+                                       Bytes settings, int errors, int listener = -1);
+
+// Calls `take` for each line until the pipe ends, and closes it. A long line is passed in several
+// parts.
+void read_lines(int pipe, const std::function<void(const std::string&)>& take);
+
+// Returns how long to wait after this many failures in a row. The time doubles from 0.1 s to 30 s.
 int64_t back_off_ms(uint32_t failures);
 
 class StoreProgram {
  public:
   StoreProgram(const StoreSource& source, Bytes map_name);
 
-  Result<int> connect();  // a socket that does not block, which the caller closes
-  void note_answer();     // the program works, so its next restart need not wait
-  bool is_child() const { return source_.socket_path().empty(); }  // it is cobnut-store
-  // The AUTH with which a connection begins; empty: none. cobnut-store reads the password itself.
+  Result<Descriptor> connect();  // Returns a non-blocking socket.
+  void note_answer();  // Notes that the program works, so that its next restart need not wait.
+  // Returns true if the program is the child process cobnut-store, and not a user's program.
+  bool is_child() const { return source_.socket_path().empty(); }
+  // Returns the AUTH request with which a connection begins, or an empty string if none is needed.
+  // cobnut-store needs none, because it reads the password itself.
   Result<std::string> login() const;
-  std::vector<std::string> words_of_map() const;  // its name and its settings, as USE takes them
-  // Ends cobnut-store and its logger, unless another map uses them. REQUIRES: no thread uses this
-  // object any more.
+  // Returns the map's name and settings, as the command USE takes them.
+  std::vector<std::string> words_of_map() const;
+  // Ends cobnut-store and the thread that logs its stderr, unless another map uses that process.
+  // REQUIRES: no thread uses this object any more.
   void release() { process_.reset(); }
 
  private:

@@ -2,22 +2,75 @@
 
 #include <algorithm>
 #include <array>
+#include <bitset>
 #include <optional>
 #include <utility>
 
 #include "base/clock.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "server_state/stores.h"
+#include "store/attempts/attempt_keeper.h"
 #include "store/check/side_effects.h"
-#include "store/relation_log.h"
+#include "store/writer/batch_judge.h"
+#include "store/writer/batch_sender.h"
 
 namespace cobnut::store {
 namespace {
 
-// A SQL table may do anything until relate_maps() has seen its catalog again.
+// Assumes the worst of a SQL table (triggers, cascades and foreign keys), until relate_maps() has
+// seen its catalog again.
 void forget_table_traits(Store& store) {
   TableTraits& table = store.table;
   for (std::atomic<bool>* trait :
        {&table.writes_run_code, &table.deletes_run_code, &table.cascades, &table.is_linked})
     trait->store(store.source.is_sql());
+}
+
+bool is_taking_over(const MapsInForce& maps, uint64_t role_epoch) {
+  return std::ranges::any_of(
+      maps, [&](const MapWriter* map) { return map->store.takes_over(role_epoch); });
+}
+
+void add_name(std::string& names, const Store& store) {
+  names += (names.empty() ? "'" : ", '") + printable(store.name) + "'";
+}
+
+// Logs the maps in `reached`, whose earlier writes a delete in `store` must wait for. Also warns if
+// another writer thread uses the same database, because the two threads' writes may be reordered.
+// `stores` are this writer's maps. `logged` holds the last message, to avoid repeats.
+void log_relations(const Server& server, const Store& store,
+                   const std::array<Store*, kMapNumbers>& stores,
+                   const std::bitset<kMapNumbers>& reached, std::string& logged) {
+  if (store.catalog() == nullptr) return;
+  std::string awaited, apart;
+  bool is_unsafe = false;
+  for (MapNumber map = 0; map < kMapNumbers; map++) {
+    if (!reached[map] || stores[map]->catalog() == nullptr) continue;
+    add_name(awaited, *stores[map]);
+    is_unsafe |= stores[map]->source.write == StoreWrite::kBehind && server.cluster.shows_slots();
+  }
+  for (const StorePointer& other : server.stores.all()) {
+    if (other->writes() && other->marks != store.marks && other->shares_database_with(store) &&
+        store.table.is_linked.load())
+      add_name(apart, *other);
+  }
+  if (const std::string now = awaited + "\n" + apart; std::exchange(logged, now) == now) return;
+  const std::string name = printable(store.name);
+  if (!awaited.empty()) {
+    log::at_level(
+        is_unsafe ? log::Level::kWarning : log::Level::kNotice, "store",
+        "deletes of map '{}' wait for earlier writes of {}{}", name, awaited,
+        is_unsafe ? ", but only on their own node. A cascade can destroy a write-behind of another "
+                    "node, so use write-through for these maps"
+                  : "");
+  }
+  if (apart.empty()) return;
+  log::warning(
+      "store",
+      "the writes of map '{}' keep no order with those of {} in the same database, except that of "
+      "deletes. Give these maps the same store-address, credentials and store-writer",
+      name, apart);
 }
 
 }  // namespace
@@ -62,7 +115,7 @@ void StoreWriter::note_stop() {
 
 int64_t StoreWriter::round() {
   update_maps();
-  judge(sender_.take_ended_slow_write());
+  judge(take_ended_slow_write(writer_));
   const uint64_t role_epoch = server_.replication.role_epoch.load();
   follow_role(role_epoch);
   const int64_t session_sleep_ms = advance_sessions(role_epoch);
@@ -76,9 +129,9 @@ int64_t StoreWriter::round() {
   return send_batch(std::move(items), role_epoch);
 }
 
-// After a change of role or a DEBUG RELOAD, the outboxes may have been rebuilt from their records.
-// The writer then forgets its queue, and takes its maps over again. It also forgets what the tables
-// do, since they may have got triggers while another node led.
+// Resets the writer after a role change or a DEBUG RELOAD, which may have rebuilt the outboxes. The
+// tables' triggers and foreign keys are forgotten too, since they may have changed while another
+// node was the master.
 void StoreWriter::follow_role(uint64_t role_epoch) {
   const uint64_t outbox_clears = server_.stores.outbox_clears.load();
   if (role_epoch == role_epoch_ && outbox_clears == outbox_clears_) return;
@@ -98,38 +151,37 @@ void StoreWriter::follow_role(uint64_t role_epoch) {
   writer_.settled_position = 0;
 }
 
-// No map sends while another one is being taken over. Only the takeover makes the steps of the last
-// run known, and the steps of other maps may have to wait for those.
+// A new master sends nothing until take_over() has recovered the previous master's pending writes
+// for all maps. Otherwise an order could be sent before the inherited insert of its customer.
 bool StoreWriter::may_send(uint64_t role_epoch) const {
-  const auto takes_over = [&](const MapWriter* map) { return map->store.takes_over(role_epoch); };
   const auto has_session = [](const MapWriter* map) { return map->session.is_open(); };
-  return std::ranges::none_of(writer_.maps, takes_over) &&
+  return !is_taking_over(writer_.maps, role_epoch) &&
          std::ranges::any_of(writer_.maps, has_session);
 }
 
-// Returns how long to sleep.
+// Returns how many milliseconds to sleep before the next round.
 int64_t StoreWriter::send_batch(std::vector<ChangeQueue::Item> items, uint64_t role_epoch) {
   StepBatch batch = builder_.build(std::move(items), role_epoch);
   if (batch.steps.empty()) return 0;
-  if (!keeper_.begin_attempts(batch) || !sender_.await_durability(batch)) {
+  if (!begin_attempts(writer_, batch) || !await_durability(writer_, batch)) {
     writer_.settlement.release(batch);
-    keeper_.end_attempts(batch);
+    end_attempts(batch);
     return kWriterSoonMs;
   }
-  judge(sender_.send(std::move(batch)));
+  judge(send_transaction(writer_, std::move(batch)));
   return 0;
 }
 
 void StoreWriter::judge(std::optional<StepBatch> answered) {
   if (!answered) return;
-  judge_.judge(*answered);
-  keeper_.end_attempts(*answered);
+  judge_batch(writer_, *answered);
+  end_attempts(*answered);
 }
 
 // ---- The maps
 
-// The maps are visited in the order of their arrival. So a map that was replaced leaves before its
-// successor takes the same name.
+// Activates the maps from add_map(), and removes the stopped maps. Older maps are visited first, so
+// a replaced map is removed before its replacement takes the same writer lock in the store.
 void StoreWriter::update_maps() {
   MutexLock lock(mutex_);
   maps_.insert(maps_.end(), added_.begin(), added_.end());
@@ -165,15 +217,15 @@ void StoreWriter::update_maps() {
   }
 }
 
-// The slow write may refer to the map. Closing its connection ends it at once.
+// A slow write that is still running may refer to the map. Closing the connections ends that write.
 void StoreWriter::remove_map(MapWriter& map) {
   if (writer_.slow_write || maps_.size() == 1) writer_.connections.close();
-  judge(sender_.take_ended_slow_write());
+  judge(take_ended_slow_write(writer_));
   map.session.release();
   map.left.close();
 }
 
-// Tells the queue which steps wait for which, whenever a map or a catalog has changed.
+// Recomputes which writes must wait for which, if a map or a table's SQL catalog has changed.
 void StoreWriter::relate_maps() {
   std::array<Store*, kMapNumbers> stores{};
   for (MapWriter* map : writer_.maps) {
@@ -194,8 +246,9 @@ void StoreWriter::relate_maps() {
 
 // ---- The sessions
 
-// Opens the queue for each map whose session is ready, and returns how long the others can sleep.
-// The takeovers of all maps come first, because they need no database.
+// Connects each map to its store, and marks the connected maps as ready to send. Returns how many
+// milliseconds the writer may sleep. All maps run prepare() before any connects, because clients
+// wait for prepare(), and connecting to a slow database may block.
 int64_t StoreWriter::advance_sessions(uint64_t role_epoch) {
   int64_t sleep_ms = kWriterSleepMs;
   std::vector<MapWriter*> prepared;
@@ -209,23 +262,28 @@ int64_t StoreWriter::advance_sessions(uint64_t role_epoch) {
       prepared.push_back(map);
     }
   }
+  const bool may_open = !is_taking_over(writer_.maps, role_epoch);
   for (MapWriter* map : prepared) {
+    if (!may_open && !map->session.is_open()) {
+      sleep_ms = std::min(sleep_ms, kWriterSoonMs);
+      continue;
+    }
     const bool had_no_session_yet = map->session.number() == 0;
     const std::optional<int64_t> wait_ms = map->session.advance(role_epoch);
-    // The database has come up. The other maps end their back-off, because the writer needs their
-    // catalogs before this map sends.
+    // This map has just connected, so the database is up. Its writes may have to wait until the
+    // other maps have connected and read their foreign keys. So end those maps' reconnect back-off.
     if (had_no_session_yet && map->session.is_open()) {
       for (MapWriter* other : prepared) other->session.note_success();
     }
-    if (!wait_ms) keeper_.advance(*map, role_epoch);
+    if (!wait_ms) advance_attempts(writer_, *map, role_epoch);
     if (wait_ms) sleep_ms = std::min(sleep_ms, *wait_ms);
     writer_.queue.maps[map->number].is_open = !wait_ms;
   }
   return sleep_ms;
 }
 
-// Acts on the flags that other threads have set: a client waits for a step, or an operator has sent
-// MAP.STORE RETRY.
+// Makes the map's pending writes due now, despite the write-delay option, if a request or another
+// writer waits for one of them. Also carries out a MAP.STORE RETRY that an operator has sent.
 void StoreWriter::take_requests(MapWriter& map) {
   if (map.store.progress.is_awaited.exchange(false)) map.due_ms = 0;
   if (!map.retries.exchange(false)) return;

@@ -1,19 +1,20 @@
-// Sends the outboxes of all maps that share a SQL database, on a thread of its own. Any other store
-// has a writer to itself. Write-through is write-behind without a delay, whose replies wait. So
-// both use the same queue, order and retries.
+// A thread that sends the pending writes (outboxes) of maps to their store. Maps with the same SQL
+// database share one writer, and any other map has its own. A write-through is queued like a
+// write-behind without a delay, but its client's reply waits for the store.
 //
-// The writer works in rounds, and each stage of a round has a class of its own:
+// The writer works in rounds, and each stage of a round has a header of its own:
 //
-//   WriterSession   takes each map over, and fences other writers      store/writer_session.h
-//   OutboxScanner   adds the new steps of the outboxes to the queue    store/writer/
-//   StepScheduler   chooses the steps that are due
-//   BatchBuilder    takes their changes, and marks them as under way
-//   AttemptKeeper   records the attempt, and recovers a lost answer    store/attempts/
-//   BatchSender     waits until the changes are durable, and sends them
-//   BatchJudge      reads the answer, and decides who is to blame for a failure
-//   Settlement      updates the outboxes, and answers waiting clients  store/settlement.h
+//   WriterSession     takes each map over, and fences other writers      store/writer_session.h
+//   OutboxScanner     adds the new steps of the outboxes to the queue    store/writer/
+//   StepScheduler     chooses the steps that are due
+//   BatchBuilder      takes their changes, and marks them as under way
+//   attempt_keeper.h  records the attempt, and recovers a lost answer    store/attempts/
+//   batch_sender.h    waits until the changes are durable, and sends them
+//   batch_judge.h     reads the answer, and decides who is to blame for a failure
+//   Settlement        updates the outboxes, and answers waiting clients  store/settlement.h
 //
-// One batch is under way at a time, and at most one slow write beside it (O4).
+// One batch is under way at a time, so that an older write cannot overtake a newer one. Only a slow
+// write may still be running beside it, on another connection (O4).
 #pragma once
 
 #include <cstdint>
@@ -23,10 +24,7 @@
 
 #include "base/mutex.h"
 #include "base/worker.h"
-#include "store/attempts/attempt_keeper.h"
 #include "store/writer/batch_builder.h"
-#include "store/writer/batch_judge.h"
-#include "store/writer/batch_sender.h"
 #include "store/writer/outbox_scanner.h"
 #include "store/writer/step_scheduler.h"
 #include "store/writer/writer_context.h"
@@ -36,14 +34,15 @@ namespace cobnut::store {
 class StoreWriter final : public OutboxWriter {
  public:
   explicit StoreWriter(Server& server) : server_(server) {}
-  // The main thread has joined the writer's thread before anybody frees the writer (O22).
+  // REQUIRES: the main thread has joined the writer's thread (O22).
   ~StoreWriter() override { ASSERT(!thread_.is_running()); }
 
   Status start() override;
   void join() override;
 
-  // -- Any thread may call these two.
-  // The writer's thread calls `wake_loader` when it has fenced for the map, or has failed to.
+  // -- Any thread may call add_map() and note_stop().
+  // Adds a map to the writer. The writer's thread calls `wake_loader` when it has taken the map's
+  // writer lock in the store, or has failed to.
   std::shared_ptr<MapWriter> add_map(StoreContext& context, std::function<void()> wake_loader);
   // Tells the writer that one of its maps has set StoreContext::stops.
   void note_stop();
@@ -68,7 +67,7 @@ class StoreWriter final : public OutboxWriter {
   const std::shared_ptr<ChangeMarks> marks_ = std::make_shared<ChangeMarks>();
   const std::shared_ptr<WakeEvent> wakes_ = std::make_shared<WakeEvent>();
   Mutex mutex_;
-  // The next round moves these maps to maps_.
+  // The maps from add_map(), until the writer's thread moves them to maps_.
   std::vector<std::shared_ptr<MapWriter>> added_ GUARDED_BY(mutex_);
   uint64_t maps_added_ GUARDED_BY(mutex_) = 0;
   uint64_t maps_stopped_ GUARDED_BY(mutex_) = 0;
@@ -78,12 +77,9 @@ class StoreWriter final : public OutboxWriter {
   OutboxScanner scanner_{writer_};
   StepScheduler scheduler_{writer_, scanner_};
   BatchBuilder builder_{writer_};
-  AttemptKeeper keeper_{writer_};
-  BatchSender sender_{writer_};
-  BatchJudge judge_{writer_};
-  // It owns all maps of the writer, also those that are not in force yet.
+  // All maps of the writer, including those that are not in the server's map table yet.
   std::vector<std::shared_ptr<MapWriter>> maps_;
-  bool are_relations_current_ = false;  // whether the queue's relations fit the maps in force
+  bool are_relations_current_ = false;  // whether ChangeQueue::relations fits the active maps
   uint64_t role_epoch_ = 0;             // the server's role epoch in the last round
   uint64_t outbox_clears_ = 0;          // the value of Stores::outbox_clears in the last round
   Worker thread_;

@@ -5,6 +5,7 @@
 
 #include <future>
 
+#include "server_state/stores.h"
 #include "store/store_loader.h"
 #include "store/testing/test_writer.h"
 

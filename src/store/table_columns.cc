@@ -26,8 +26,8 @@ std::optional<std::vector<std::string>> TableColumns::since(int64_t loaded_ms) c
   return added;
 }
 
-// A column that goes while another one comes may have been renamed. Its writes must not vanish, so
-// they are left for the store to refuse.
+// If a column vanishes while another appears, it may have been renamed, so it does not count as
+// dropped. Writes to a dropped column are discarded, but writes to a renamed one must fail visibly.
 bool TableColumns::set(const std::vector<std::string>& names) {
   constexpr size_t kDroppedMax = 1600;  // as many columns as a table of PostgreSQL can have
   Names now(names.begin(), names.end());
@@ -60,8 +60,8 @@ std::shared_ptr<const RowChange> TableColumns::without_dropped(const RowChange& 
   if (rest.row.texts.size() == change.row.texts.size()) return nullptr;
   for (const std::string& name : dropped_) {
     if (rest.fields.erase(name) == 0 || unlogged_drops_.erase(name) == 0) continue;
-    log::warning("store", "the column '%s' was dropped, so waiting writes are sent without it",
-                 printable(name).c_str());
+    log::warning("store", "the column '{}' was dropped, so waiting writes are sent without it",
+                 printable(name));
   }
   return std::make_shared<const RowChange>(std::move(rest));
 }

@@ -22,8 +22,8 @@ class TableColumns {
  public:
   // Returns true if the columns are known, and none has this name.
   bool lacks(Bytes field) const;
-  // Returns the columns that were first seen at or after this monotonic time. A key that was loaded
-  // then may lack them (O17). Returns nothing if the columns are not known yet.
+  // Returns the columns that were added at or after `loaded_ms`, a key's monotonic load time. The
+  // cached key may lack them (O17). Returns nullopt if the table's columns are not known yet.
   std::optional<std::vector<std::string>> since(int64_t loaded_ms) const;
   size_t count() const { return count_.load(); }
   // Records the current columns, and returns true if they differ from the last ones.
@@ -47,8 +47,8 @@ class TableColumns {
   std::atomic<int64_t> last_added_ms_{RowOrigin::kUnknown};
   mutable Mutex mutex_;
   std::optional<Names> names_ GUARDED_BY(mutex_);
-  // When each column was first seen, on the monotonic clock. The columns of the first look count as
-  // older than any load, because no load comes before the fence (O7).
+  // When each column was first seen, on the monotonic clock. The table's initial columns get -1, so
+  // they predate every load. No key is loaded before the writer has read those columns (O7).
   std::map<std::string, int64_t> added_ms_ GUARDED_BY(mutex_);
   Names dropped_ GUARDED_BY(mutex_);
   mutable Names unlogged_drops_ GUARDED_BY(mutex_);

@@ -5,19 +5,22 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "executor/mirror/mirror.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/stores/outbox_steps.h"
 #include "executor/stores/write_basis.h"
 #include "keyspace/maps/shard_maps.h"
 #include "keyspace/sliced_walk.h"
-#include "server_state/mirror.h"
+#include "server_state/stores.h"
 #include "store/attempts/attempt_log.h"
 
 namespace cobnut::store {
 namespace {
 
-// Gives a step to an entry whose records name none: those of version 0.5.0 and older, and those of
-// a store other than SQL. All such writes go before the deletes, which could destroy them.
+// Creates the pending write (OutboxStep) for a restored outbox entry that lacks one, as happens
+// with a non-SQL store. The AOF does not record the order of such writes. So inserts and updates
+// are marked kUnordered, which sends them first. Otherwise a cascading delete could destroy their
+// rows.
 void make_step(Server& server, Shard& shard, const Key& key, Effects* effects) {
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
   const bool deletes = entry.change->kind == RowChange::Kind::kDelete;
@@ -28,7 +31,7 @@ void make_step(Server& server, Shard& shard, const Key& key, Effects* effects) {
                            {number, number, number, entry.change,
                             deletes ? OutboxStep::Kind::kDelete : OutboxStep::Kind::kUnordered});
   shard.outbox.find_step(number)->step->since_ms = entry.since_ms;
-  if (server.stores.of(entry.map)->source.is_sql()) record_outbox_entry(server, key, effects);
+  if (server.maps.store_of(entry.map)->source.is_sql()) record_outbox_entry(server, key, effects);
 }
 
 bool is_stale(const OutboxEntry& entry, const Takeover& how) {
@@ -36,8 +39,9 @@ bool is_stale(const OutboxEntry& entry, const Takeover& how) {
          (entry.steps.empty() || entry.steps.front().order <= how.stale_until);
 }
 
-// A step may have been sent in an earlier role, whose answer was not noted. The steps of an open
-// attempt stay under way until its outcome is known. Others are unsent, or else in doubt (O23).
+// Marks the pending writes that the previous master or process may already have sent (O23). A write
+// with is_under_way is held back until the database shows whether its batch has committed. A write
+// with is_in_doubt is sent again, although the store may already have it.
 void recover_steps(StoreContext& context, Shard& shard, MapNumber map, const Takeover& how,
                    MapAttempts& attempts, Effects* effects) {
   for (const auto& [name, entry] : shard.outbox.entries()) {
@@ -55,8 +59,9 @@ void recover_steps(StoreContext& context, Shard& shard, MapNumber map, const Tak
   }
 }
 
-// A write-through of a predecessor has no value. Its entry stays until the writer has fenced.
-// Returns how many entries it has set aside.
+// Discards the pending writes that could overwrite newer rows, and drops their cached keys. Such a
+// write-behind is dead-lettered, and such a write-through fails. Every write-through of a previous
+// master fails too, because the AOF lacks its value. Returns how many writes were dead-lettered.
 size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, const Takeover& how,
                      Effects* effects) {
   std::vector<std::string> names;
@@ -83,8 +88,9 @@ size_t judge_entries(StoreContext& context, Shard& shard, MapNumber map, const T
   return set_aside;
 }
 
-// This process has not loaded the keys and entries that stay. So it does not know which columns
-// they lack, or how their rows spell numbers (O17, O18).
+// Marks the keys from the AOF or from another master as not loaded by this process. Such a key may
+// lack new columns, or hold "1.5" where its row has "1.50". So a write that needs those columns or
+// the exact digits first reloads the row (O17, O18).
 void forget_origins(Shard& shard, MapNumber map, bool keeps_keys) {
   shard.origins.set_usual(map, keeps_keys ? RowOrigin::kUnknown : RowOrigin::kThisRun);
   for (const auto& [name, entry] : shard.outbox.entries()) {
@@ -92,7 +98,8 @@ void forget_origins(Shard& shard, MapNumber map, bool keeps_keys) {
   }
 }
 
-// Drops the keys of the walk's next segment. Returns false if the walk has ended.
+// Drops the map's keys in the next segment of the keyspace, except those with unsent writes.
+// Returns false if the walk has ended.
 bool drop_segment(StoreContext& context, Shard& shard, MapNumber map, SlicedWalk& walk,
                   Effects* effects) {
   const ShardMaps& maps = shard.keyspace.maps();
@@ -108,14 +115,8 @@ bool drop_segment(StoreContext& context, Shard& shard, MapNumber map, SlicedWalk
 
 }  // namespace
 
-// No load may tell the near caches in time, so they are emptied.
-void reset_mirror(StoreContext& context) {
-  context.store.mirror->reset();
-  warn_clients_of_map(context);
-}
-
-// Each request that has passed the gate has unlocked its shards before near caches are told, so no
-// reply comes after that message.
+// The loop locks each shard, and so waits for all running requests. Client-side caches are
+// invalidated only after the loop, so that no reply with an old value can follow the invalidation.
 bool warn_clients_of_map(StoreContext& context) {
   const auto warn = [](Shard& shard, MapNumber map, Effects*) {
     shard.fetches.outdate_map(map);
@@ -151,24 +152,26 @@ bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how,
   for (size_t i = 0; i < context.server.shards.size() && may; i++) {
     may =
         context.change_own_shard(i, role_epoch, [&](Shard& shard, MapNumber map, Effects* effects) {
-          shard.fetches.cancel_if(
-              [&](Bytes key) { return context.server.stores.of_key(0, key) == &context.store; });
+          shard.fetches.cancel_if([&](Bytes key) {
+            return context.server.maps.store_of_key(0, key) == &context.store;
+          });
           recover_steps(context, shard, map, how, attempts, effects);
           set_aside += judge_entries(context, shard, map, how, effects);
           if (WriteBasis::matters_to(context.store)) forget_origins(shard, map, how.keeps_keys);
         });
   }
   if (set_aside > 0) {
-    log::warning(
-        "store", "%zu writes of map '%s' are dead-lettered, each because %s. See MAP.STORE",
-        set_aside, printable(context.store.name).c_str(), std::string(how.stale_reason).c_str());
+    log::warning("store", "{} writes of map '{}' are dead-lettered, each because {}. See MAP.STORE",
+                 set_aside, printable(context.store.name), how.stale_reason);
   }
   if (!may || how.keeps_keys) return may;
-  if (context.store.mirror != nullptr) {
-    reset_mirror(context);
-    return true;
-  }
-  return drop_all_rows(context, role_epoch);
+  if (context.store.mirror == nullptr) return drop_all_rows(context, role_epoch);
+  // This map mirrors a whole table, and dropping its keys would rebuild its search indexes. So the
+  // keys stay, and the mirror later compares each key with its row (F14). Clients could use stale
+  // cached values until then, so client-side caches are emptied now.
+  context.store.mirror->progress.reset();
+  warn_clients_of_map(context);
+  return true;
 }
 
 }  // namespace cobnut::store

@@ -1,6 +1,6 @@
-// Prepares a map that writes when this node becomes its master, after a start or a failover. A node
-// also does that when it finds that another server may have written to the store. The takeover
-// removes keys and sets aside outbox entries that may be older than their rows (O6, O9). Requests
+// Keeps a new master from serving or writing values that are older than the store's rows (O6, O9).
+// A takeover drops the cached keys, and dead-letters the pending writes, that may be outdated. It
+// runs after a start or a failover, or if another server may have written to the store. Requests
 // for the map wait meanwhile.
 #pragma once
 
@@ -10,26 +10,26 @@
 namespace cobnut::store {
 
 struct Takeover {
-  // Whether the keys without an outbox entry stay in memory. They may stay only if this node is
-  // sure to have all changes, as at the first start after a graceful stop.
+  // Whether cached keys without a pending write stay in memory. That is safe only if this node has
+  // missed no write, as after a clean shutdown and restart.
   bool keeps_keys = false;
-  // Why the outbox entries may be older than their rows too, or empty if they cannot be. With a
-  // reason, each write-behind is set aside, and each write-through is given up.
+  // Empty if the pending writes are safe to send. Otherwise it says why the store may have newer
+  // rows. Each write-behind is then dead-lettered, and each write-through is given up.
   Bytes stale_reason;
-  uint64_t stale_until = UINT64_MAX;  // The reason holds for entries with a step up to this order.
+  // `stale_reason` applies to a key only if the sequence number of the key's oldest pending write
+  // is at most this value.
+  uint64_t stale_until = UINT64_MAX;
 };
 
-// Returns false if it could not finish, because the role has changed or writes are paused. The
-// caller then calls it again.
+// Drops cached keys and dead-letters pending writes, as `how` specifies. Returns false if the
+// node's role has changed or writes are paused. The caller must then call take_over() again.
 bool take_over(StoreContext& context, uint64_t role_epoch, const Takeover& how,
                MapAttempts& attempts);
-// Removes all keys of the map that have no unsent change. A takeover ends with this, and the reset
-// of a followed map uses it too. Returns false if it could not finish.
+// Removes all keys of the map that have no unsent change. take_over() ends with this. It also runs
+// when any row may have changed in the database. Returns false if it could not finish.
 bool drop_all_rows(StoreContext& context, uint64_t role_epoch);
-// Makes a mirror compare all its keys with their rows, instead of dropping them (F14).
-void reset_mirror(StoreContext& context);
-// Outdates the map's loads, fails its WATCHes, and empties the clients' near caches. It changes no
-// key. Returns false if the store is stopping or no longer in force.
+// Reacts to a possible change of any row: marks the map's running loads as outdated, fails its
+// WATCHes, and empties client-side caches. Returns false if the map's store is stopped or replaced.
 bool warn_clients_of_map(StoreContext& context);
 
 }  // namespace cobnut::store

@@ -15,6 +15,7 @@
 #include "base/numbers.h"
 #include "base/sha1.h"
 #include "config/config_file.h"
+#include "server_state/stores.h"
 
 namespace cobnut::store {
 namespace {
@@ -23,7 +24,8 @@ constexpr char kFileName[] = "/stores.conf";
 constexpr int64_t kExpectedMs = 60'000;
 constexpr int64_t kSaveAgainMs = 1000;
 
-// Returns an id that is the same after a restart, but differs for a copy of the directory.
+// Returns the server id that is saved in stores.conf: a hash of the host name, ports and directory.
+// The id survives a restart, but changes if the data directory is copied or moved elsewhere.
 std::string owner_of(const Options& options, const std::string& directory) {
   utsname machine{};
   uname(&machine);
@@ -51,8 +53,8 @@ Tenure::Tenure(Server& server, const Options& options)
   const std::optional<uint64_t> replicas = parse_uint(fields["replicas"]);
   const bool is_readable = fields["format"] == "1" && replicas;
   if (!is_readable)
-    log::warning("store", "%s cannot be read, so the outbox writes in the AOF are dead-lettered",
-                 path.c_str());
+    log::warning("store", "{} cannot be read, so the outbox writes in the AOF are dead-lettered",
+                 path);
   has_moved_ = fields["owner"] != owner_;
   was_current_ = is_readable && fields["current"] == "yes";
   replicas_ = replicas.value_or(0);
@@ -78,10 +80,9 @@ size_t Tenure::replicas_heard_since(int64_t since_ms) const {
   return heard.size();
 }
 
-// Returns true if, after a restart, the outbox entries in the AOF may still be sent to the stores,
-// because no other server can have written there. For a replica this is true only with a cluster
-// bus: it then restarts as a replica, and whether its entries are outdated is decided when it is
-// promoted.
+// Returns true if a restart may send the AOF's pending writes to the stores, because no other
+// server can have written newer rows. It is also true for a replica in a cluster or failover group.
+// That node restarts as a replica, and its pending writes are checked when it is promoted.
 bool Tenure::is_current() const {
   const Stores& stores = server_.stores;
   const uint64_t role_epoch = server_.replication.role_epoch.load();
@@ -143,8 +144,8 @@ void Tenure::save() {
   const int error = replace_file_durably(path, text);
   if (error == 0) saved_ = text;
   if (error != 0 && failed_ms_ == 0) {
-    log::warning("store", "cannot write %s: %s. Until that works, a restart may send old writes",
-                 path.c_str(), strerror(error));
+    log::warning("store", "cannot write {}: {}. Until that works, a restart may send old writes",
+                 path, strerror(error));
   }
   failed_ms_ = error == 0 ? 0 : now_ms;
 }

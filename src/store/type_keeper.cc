@@ -1,21 +1,13 @@
 #include "store/type_keeper.h"
 
 #include "base/clock.h"
-#include "server_state/mirror.h"
+#include "executor/mirror/mirror.h"
 #include "store_protocol/column_types.h"
 
 namespace cobnut::store {
 namespace {
 
 constexpr int64_t kTypesRetryMs = 1000;
-
-void remove_types_of_gone_maps(Server& server, Effects* effects) {
-  for (const auto& [name, text] : server.replica_set_records.all(kColumnsRecordPrefix)) {
-    const MapNumber map =
-        server.maps.in_force().find(Bytes(name).substr(kColumnsRecordPrefix.size()));
-    if (server.stores.of(map) == nullptr) server.replica_set_records.set(effects, name, {});
-  }
-}
 
 }  // namespace
 
@@ -29,11 +21,12 @@ bool TypeKeeper::is_wanted() const {
 TypeKeeper::Era TypeKeeper::current_era() const {
   const Mirror* const mirror = context_.store.mirror;
   return {context_.server.replication.role_epoch.load(),
-          context_.server.replica_set_records.clears(), mirror != nullptr ? mirror->resets() : 0};
+          context_.server.replica_set_records.clears(),
+          mirror != nullptr ? mirror->progress.resets() : 0};
 }
 
-// Another thread may have loaded from a newer table meanwhile. So the database settles a
-// difference, and the types of the load count only if it does not answer.
+// If this load's column types differ from the saved ones, either may be newer, because several
+// threads load at once. So the database is asked again. If that query fails, the load's types win.
 void TypeKeeper::check_after_load(StoreLink& link) {
   std::string encoded;
   const Era era = current_era();
@@ -43,7 +36,8 @@ void TypeKeeper::check_after_load(StoreLink& link) {
   if (encoded != kept_ || era != era_) keep(encoded, era);
 }
 
-// The question may wait for a database that is away, so loads that succeed meanwhile wait too.
+// This function holds mutex_ during its query, which may hang while the database is unreachable.
+// Successful loads on other threads then block too, because check_after_load() takes mutex_.
 void TypeKeeper::refresh_if_due(StoreLink& link) {
   if (!is_wanted()) return;
   const Era era = current_era();
@@ -57,7 +51,8 @@ void TypeKeeper::refresh_if_due(StoreLink& link) {
   if (!context_.store.has_asked_types.exchange(true)) context_.store.note_change();
 }
 
-// While writes are paused, only this node gets the record. It is logged afterwards.
+// Saves the column types in the replicated metadata. While writes are paused, they are saved only
+// on this node, and reach the AOF and the replicas later.
 void TypeKeeper::keep(const std::string& encoded, const Era& era) {
   Server& server = context_.server;
   Store& store = context_.store;
@@ -68,12 +63,12 @@ void TypeKeeper::keep(const std::string& encoded, const Era& era) {
   const auto set_record = [&](Effects* effects) {
     is_kept = server.replication.role_epoch.load() == era[0] &&
               !server.replication.is_replica.load() &&
-              server.stores.of(server.maps.in_force().find(store.name)) == &store;
+              server.maps.store_of(server.maps.in_force().find(store.name)) == &store;
     if (!is_kept) return;
     if (is_unlogged || encoded != server.replica_set_records.get(name)) {
       const int64_t now_ms = server.shards[0]->keyspace.clock_ms();
       is_unlogged = !server.leads(now_ms) || server.pauses_writes(now_ms);
-      if (!is_unlogged) remove_types_of_gone_maps(server, effects);
+      if (!is_unlogged) context_.remove_records_of_gone_maps(kColumnsRecordPrefix, effects);
       server.replica_set_records.set(is_unlogged ? nullptr : effects, name, encoded);
     }
     server.search->follow();

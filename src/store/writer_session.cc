@@ -7,18 +7,23 @@
 
 #include "base/clock.h"
 #include "server_state/cluster.h"
+#include "server_state/stores.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::store {
 namespace {
 
 constexpr int64_t kIdleMs = 100;
-constexpr int64_t kSoonMs = 5;  // the sleep while the session waits for the server itself
+constexpr int64_t kSoonMs = 5;  // the sleep while waiting for this server, not for the store
 constexpr int64_t kCheckEveryMs = 1000;
-// A replica connects and acknowledges once a second.
+// A replica counts as missing if it has been silent, or has not reconnected, for this long. Both
+// times allow for a replica that connects and acknowledges only once a second.
 constexpr int64_t kReplicaSilenceMs = 2000, kReplicaReturnMs = 5000;
-constexpr int64_t kHandoverGapMs = 1000;   // No monitor replaces a new master so soon.
-constexpr int64_t kClaimsMostMs = 60'000;  // the longest wait for a name, if a lease never ends
+// After a planned failover, no other node can be promoted within this time.
+constexpr int64_t kHandoverGapMs = 1000;
+// A cluster master that finds the store's writer lock taken waits until its own master lease is
+// renewed, and then takes the lock by force. A lease can be endless, so this caps the wait.
+constexpr int64_t kClaimsMostMs = 60'000;
 constexpr char kNameMayBeInUse[] =
     "the server that owns the archive may write to this store. If this one replaces it, send "
     "ARCHIVE AS SUCCESSOR";
@@ -32,7 +37,8 @@ bool WriterSession::leads(uint64_t role_epoch) const {
 
 std::optional<int64_t> WriterSession::prepare(uint64_t role_epoch) {
   if (!leads(role_epoch)) {
-    if (!context_.stops.load()) connections_.close();  // so that a successor finds the name free
+    // Closing the connections frees the writer lock for a successor.
+    if (!context_.stops.load()) connections_.close();
     close();
     return server_.replication.is_replica.load() ? kIdleMs : kSoonMs;
   }
@@ -60,7 +66,7 @@ std::optional<int64_t> WriterSession::advance(uint64_t role_epoch) {
   return is_open_ ? std::nullopt : std::optional<int64_t>(0);
 }
 
-// ---- Taking over (O6, O9)
+// ---- Taking over the keys and the outbox of the previous master (O6, O9)
 
 bool WriterSession::has_unsent_entries() const {
   const MapNumber map = server_.maps.table()->find(context_.store.name);
@@ -68,9 +74,9 @@ bool WriterSession::has_unsent_entries() const {
   return load.keys.load() > load.set_aside.load();
 }
 
-// Checks whether the expected replicas have been heard since `heard_since_ms`. Returns true if no
-// more are missing than at the last check. Otherwise it returns nothing before `until_ms`, and
-// false from then on, because a missing replica may have been promoted.
+// Returns true if no more replicas are missing than at the last check (written_off_). Otherwise
+// returns nullopt (keep waiting) before `until_ms`, and false from then on. A replica is missing if
+// it has been silent since `heard_since_ms`, which may mean that it was promoted.
 std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int64_t until_ms,
                                                      int64_t now_ms) {
   const size_t expected = server_.cluster.has_bus() ? 0 : context_.tenure.expected_replicas();
@@ -82,8 +88,8 @@ std::optional<bool> WriterSession::are_replicas_back(int64_t heard_since_ms, int
   return !has_lost_more;
 }
 
-// Decides which takeover a new role needs. Returns nothing while it waits for the replicas, which
-// show by their return that they were not promoted.
+// Decides whether this node, which has just become the master, can trust its keys and its outbox.
+// Returns nullopt while it waits for its replicas, whose return shows that none was promoted.
 std::optional<Takeover> WriterSession::judge_role(uint64_t role_epoch, int64_t now_ms) {
   const Stores& stores = server_.stores;
   if (role_epoch != stores.first_role_epoch) {
@@ -117,8 +123,8 @@ bool WriterSession::finish_takeover(uint64_t role_epoch, int64_t now_ms) {
   if (!take_over(context_, role_epoch, *pending_takeover_, attempts) ||
       !attempt_log.write(role_epoch))
     return false;
-  // After note_takeover(), a restart trusts the AOF. So the records that set outdated entries aside
-  // must be on disk first.
+  // If take_over() has dead-lettered outdated writes, wait until the AOF has that on disk. After
+  // note_takeover(), a restart would send any write that the AOF still shows as pending.
   const bool awaits_disk =
       !pending_takeover_->stale_reason.empty() && server_.aof.gates_replies.load();
   const uint64_t position = awaits_disk ? server_.aof.log->appended() : 0;
@@ -141,10 +147,10 @@ void WriterSession::suspect_other_writer(uint64_t last_order) {
   context_.store.progress.taken_over.store(UINT64_MAX);
 }
 
-// Checks whether a replica may have been promoted, and have written to the store, while this node
-// had no session. Returns false if no batch may be sent yet. A write-behind map with unsent entries
-// waits until the replicas are heard again. Other maps only require that the replicas were heard
-// recently, so that write-through clients are not kept waiting.
+// Checks that no replica was promoted while the store was disconnected, since such a replica may
+// have written newer rows. Returns false if no batch may be sent yet. With unsent write-behinds,
+// each replica must answer again after the reconnect. Without them, it is enough that each replica
+// has answered recently, which spares clients the wait.
 bool WriterSession::check_gap(int64_t now_ms) {
   if (gap_ended_ms_ == 0) return true;
   const bool waits = context_.store.source.write == StoreWrite::kBehind && has_unsent_entries();
@@ -157,7 +163,7 @@ bool WriterSession::check_gap(int64_t now_ms) {
   return *are_back;
 }
 
-// ---- Fencing (O7)
+// ---- Fencing: locking other servers out of the store (O7)
 
 void WriterSession::take_by_force() {
   is_ordered_ = context_.health.is_fenced() && rights() != StoreRights::kNone;
@@ -170,9 +176,10 @@ StoreRights WriterSession::rights() const {
   return is_ordered_ && rights == StoreRights::kFreeNames ? StoreRights::kAll : rights;
 }
 
-// Returns how long to sleep, if the name must be left to another server. A name that was taken once
-// is not tried again, because it is also free while its owner restarts. Only a claim can tell
-// whether a name is free.
+// Keeps a restored or staging copy of a server from taking the original's writer lock. Returns how
+// long to sleep, or nullopt if this server may write. With the right kFreeNames, a copy may take
+// the lock if it is free. Once the copy has found it taken, it stops trying, because the lock would
+// also be free while the original restarts.
 std::optional<int64_t> WriterSession::hold_back() {
   const StoreRights now = rights();
   if (now == StoreRights::kAll) is_name_taken_ = false;
@@ -184,29 +191,34 @@ std::optional<int64_t> WriterSession::hold_back() {
   answer_columns(context_.columns.asked());
   if (now == StoreRights::kUnknown) return kSoonMs;
   context_.health.set_held_back(now == StoreRights::kNone ? kCopyWritesNoStore : kNameMayBeInUse);
-  if (is_open_) connections_.close();  // This frees the name.
+  if (is_open_) connections_.close();  // This frees the writer lock.
   close();
   if (std::exchange(was_held_back_, true)) return kIdleMs;
-  if (!server_.cluster.has_bus()) suspect_other_writer();  // as when it is fenced
+  // Another server may now write to the store, which would make this node's keys outdated.
+  if (!server_.cluster.has_bus()) suspect_other_writer();
   wake_loader_();
   return 0;
 }
 
 std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) {
   Store& store = context_.store;
-  answer_columns(context_.columns.asked());  // No request waits for an unavailable store.
-  // If another server has locked this one out, only a newcomer (no earlier session, no replicas)
-  // keeps trying until the lock is free. A server that was replaced waits for MAP.STORE RETRY.
+  // Some requests may wait for the table's column names to be read again. Connecting may take long,
+  // so those requests go on with the names that are already known.
+  answer_columns(context_.columns.asked());
+  // After another server was found to hold the store's writer lock, this server waits for MAP.STORE
+  // RETRY. Only a server that has never had the lock, and has no replicas, keeps trying.
   const bool was_fenced = context_.health.is_fenced();
   const bool is_newcomer = number_ == 0 && context_.tenure.expected_replicas() == 0;
   if (was_fenced && !forces_next_fence_ && !is_newcomer) return kIdleMs;
   if (server_.hands_over()) return kSoonMs;
-  // The back-off lasts at most a second if clients wait, or if the store answers loads again.
+  // The reconnect back-off is capped at one second, so that waiting writes resume soon. The cap is
+  // lifted (is_patient) if nobody waits for the writes, and failing loads confirm the outage.
   const bool is_patient = store.source.write == StoreWrite::kBehind && !server_.stores.drains() &&
                           context_.health.is_failing(StoreHealth::kLoads);
   const int64_t pause_ms = std::min<int64_t>(back_off_ms(failures_), is_patient ? INT64_MAX : 1000);
   if (now_ms < failed_ms_ + pause_ms) return std::min(failed_ms_ + pause_ms - now_ms, kIdleMs);
-  // Right after a handover nobody else can have led, so the old master may stop at once.
+  // Right after a planned failover, no other node can have been the master and written to the
+  // store. So this node need not wait for the old master to return as a replica (check_gap()).
   const bool follows_handover =
       forces_next_fence_ && now_ms - role_began_ms_ < kHandoverGapMs &&
       server_.stores.promotion_in(role_epoch).succession == Succession::kAll;
@@ -225,9 +237,8 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   refused_until_ms_ = 0;
   if (was_locked_out) pending_takeover_ = Takeover{};
   if (!server_.cluster.has_bus() && !was_locked_out) {
-    // kUsed means that another owner id held the lock last. That is no sign of another writer in
-    // the first session after this server's host, port or directory has changed, since the id may
-    // be its own former one.
+    // kUsed means that the lock's last holder had another server id. But on the first connect after
+    // a change of host, port or directory (has_moved()), that may be this server's former id.
     const bool is_used =
         claim == StoreLink::Claim::kUsed && (number_ > 1 || !context_.tenure.has_moved());
     if (is_used) suspect_other_writer();
@@ -241,7 +252,7 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
   look_at_columns();
   store.progress.fenced_role_epoch.store(role_epoch);
   wake_loader_();
-  return 0;  // The next round checks the lease, which may have ended meanwhile.
+  return 0;  // The next prepare() checks the master lease, which may have ended meanwhile.
 }
 
 // Takes the map's lock in the store: by CLAIM, which fails if another server holds it, or by FENCE,
@@ -250,29 +261,28 @@ std::optional<int64_t> WriterSession::open(uint64_t role_epoch, int64_t now_ms) 
 MaybeStoreFailure WriterSession::fence(bool only_if_free, StoreLink::Claim* claim) {
   const Store& store = context_.store;
   const bool is_node = server_.cluster.has_bus();
-  // A failover group uses the same lock name as a standalone server. So it also locks out the
-  // standalone server that it has replaced, and the group from before a FAILOVER TAKEOVER.
+  // The lock's name is the map's name plus a suffix. In a sharded cluster, the suffix is the
+  // replica set's id. A failover group without slots uses the same suffix as a standalone server,
+  // so that the group locks out the standalone server that it replaces.
   fence_name_ =
       store.name + " " +
       (server_.cluster.shows_slots() ? server_.cluster.cluster->view()->myself().replica_set_id
                                      : store.source.writer);
   if (link_.has_lost_name()) link_.forget_name();
-  if ((!forces_next_fence_ || only_if_free) && link_.knows_claims()) {
-    MaybeStoreFailure failed = link_.claim(fence_name_, context_.tenure.owner(), claim);
-    if (!failed) forces_next_fence_ = false;
-    return failed;
-  }
-  if (!forces_next_fence_ && number_ > 0 && !is_node) {
+  const bool claims = (!forces_next_fence_ || only_if_free) && link_.knows_claims();
+  if (!claims && !forces_next_fence_ && number_ > 0 && !is_node) {
     MaybeStoreFailure failed = link_.ping();
     if (failed && failed->kind == StoreFailure::Kind::kFenced) return failed;
   }
-  MaybeStoreFailure failed = link_.fence(fence_name_, context_.tenure.owner());
+  const std::string& owner = context_.tenure.owner();
+  MaybeStoreFailure failed =
+      claims ? link_.claim(fence_name_, owner, claim) : link_.fence(fence_name_, owner);
   if (!failed) forces_next_fence_ = false;
   return failed;
 }
 
 // Only PostgreSQL and MySQL get a second connection. SQLite has one lock for all writes, and the
-// other stores cannot let two connections share a fence.
+// other stores cannot let two connections share the map's writer lock.
 bool WriterSession::join_second() {
   if (!link_.knows_claims() || context_.store.source.kind == "sqlite") return false;
   const MaybeStoreFailure failed =
@@ -304,7 +314,7 @@ bool WriterSession::look_at_columns() {
   std::optional<std::vector<std::string>> names;
   const MaybeStoreFailure failed = link().columns(&names);
   const bool has_changed = names && context_.columns.set(*names);
-  if (has_changed) {  // A new column may have a default.
+  if (has_changed) {  // Reread the catalog now, to learn the defaults of any new columns.
     catalog_due_us_ = 0;
     look_at_catalog();
   }
@@ -313,7 +323,7 @@ bool WriterSession::look_at_columns() {
   return has_changed;
 }
 
-// A large catalog is read less often, so that it takes only a small share of the writer's time.
+// The longer the SQL catalog takes to read, the less often it is read, to save the writer's time.
 void WriterSession::look_at_catalog() {
   constexpr int64_t kPauseFactor = 30, kPauseMostUs = 10'000'000;
   const int64_t began_us = monotonic_clock_us();
@@ -335,8 +345,8 @@ void WriterSession::answer_columns(uint64_t query) {
 
 // ---- failures
 
-// If a second connection exists, both are closed. The next claim then comes on a new connection,
-// and only such a claim ends both old database sessions, with any batch still running in them.
+// If the writer has two connections, both are closed. That ends both database sessions, so no batch
+// still runs in one of them when the writer lock is claimed again.
 void WriterSession::close() {
   if (std::exchange(is_open_, false) && connections_.has_second) connections_.close();
 }
@@ -366,9 +376,9 @@ void WriterSession::fail(const StoreFailure& failure) {
   wake_loader_();
 }
 
-// Handles the news that another server holds the map's lock in the store. With a cluster bus, the
-// lease decides who may write: if this node's lease was renewed after the refusal, the holder is a
-// former master, and this node takes the lock by force. Without a bus, this node stops writing.
+// Called when another server holds the store's writer lock. A standalone server stops writing. A
+// node of a cluster or failover group keeps trying. If it is still the master after its current
+// lease has ended, the lock's holder must be a former master, so the next try forces the lock.
 void WriterSession::step_down() {
   if (server_.cluster.has_bus()) {
     if (refused_until_ms_ == 0) {

@@ -6,6 +6,7 @@
 #include <list>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "store_program/curl_request.h"
 #include "store_program/driver.h"
@@ -104,7 +105,7 @@ MaybeFailure failure_of_status(const Transfer& transfer, std::span<const std::st
   const long status = exchange.status;
   const bool is_absent = (status == 404 || status == 410) && exchange.method() != "PUT";
   if (is_absent || (exchange.write ? status / 100 == 2 : transfer.brings_value())) return {};
-  const std::string text = "HTTP " + to_text(status) + " for " + std::string(exchange.method());
+  const std::string text = formatted("HTTP {} for {}", status, exchange.method());
   if (status == 401) {
     return misconfigured(text + ": check the credentials in store-password-file or store-headers");
   }
@@ -175,7 +176,7 @@ class HttpDriver final : public Driver {
     Exchange exchange{.key = kPingKey};
     if (auto failure = perform({&exchange, 1})) return failure;
     const long status = exchange.status;
-    if (status >= 502 && status <= 504) return unavailable("HTTP " + to_text(status) + " for GET");
+    if (status >= 502 && status <= 504) return unavailable(formatted("HTTP {} for GET", status));
     const MaybeFailure& failure = exchange.failure;
     if (!settings_.is_check || !failure || failure->cause == Failure::kRefused ||
         lacks_whole_value(status))

@@ -2,7 +2,7 @@
 // clients, the log and --check all learn the cause, and the server keeps its unsaved writes.
 #include "store_program/bucket/backend.h"
 #include "store_program/bucket/xml.h"
-#include "store_program/check/findings.h"
+#include "store_program/check/check.h"
 #include "store_program/driver.h"
 #include "store_program/follow/streams.h"
 
@@ -34,10 +34,6 @@ class MissingDriver final : public Driver {
   const Failure failure_;
 };
 
-[[maybe_unused]] std::unique_ptr<Driver> make_missing_driver(const Settings& settings) {
-  return std::make_unique<MissingDriver>(settings);
-}
-
 }  // namespace
 
 #ifndef COBNUT_HAS_POSTGRES
@@ -45,7 +41,7 @@ MaybeFailure survey_postgres(const Settings& settings, const MaybeFailure&, Find
   return lacks_library(settings);
 }
 std::unique_ptr<Driver> make_postgres_driver(const Settings& settings) {
-  return make_missing_driver(settings);
+  return std::make_unique<MissingDriver>(settings);
 }
 Failure stream_postgres(const Settings& settings, StreamSubscriber&) {
   return lacks_library(settings);
@@ -57,7 +53,7 @@ MaybeFailure check_postgres_stream(const Settings& settings, std::vector<std::st
 
 #ifndef COBNUT_HAS_SQLITE
 std::unique_ptr<Driver> make_sqlite_driver(const Settings& settings) {
-  return make_missing_driver(settings);
+  return std::make_unique<MissingDriver>(settings);
 }
 Failure stream_sqlite(const Settings& settings, StreamSubscriber&) {
   return lacks_library(settings);
@@ -70,13 +66,13 @@ MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure&, Finding
   return lacks_library(settings);
 }
 std::unique_ptr<Driver> make_mysql_driver(const Settings& settings) {
-  return make_missing_driver(settings);
+  return std::make_unique<MissingDriver>(settings);
 }
 #endif
 
 #ifndef COBNUT_HAS_HTTP
 std::unique_ptr<Driver> make_http_driver(const Settings& settings) {
-  return make_missing_driver(settings);
+  return std::make_unique<MissingDriver>(settings);
 }
 #endif
 

@@ -3,6 +3,7 @@
 // another's writes. Any thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -10,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
+#include "store_program/one_line.h"
 
 namespace cobnut::store_program {
 
@@ -29,8 +31,26 @@ class OutageLog {
   explicit OutageLog(std::function<void(Level, Bytes)> tell) : tell_(std::move(tell)) {}
 
   // `needs` has bits of Need.
-  void note_failure(unsigned needs, Bytes cause);
-  void note_success(unsigned needs);
+  void note_failure(unsigned needs, Bytes cause) {
+    constexpr size_t kToldCausesMax = 16;
+    const std::string line = one_line(cause);
+    const MutexLock lock(mutex_);
+    failing_ |= needs;
+    // A driver may repeat a cause with advice after it.
+    if (std::ranges::any_of(logged_causes_, [&](Bytes told) { return line.starts_with(told); }))
+      return;
+    if (logged_causes_.size() == kToldCausesMax) logged_causes_.pop_front();
+    logged_causes_.push_back(line);
+    tell_(Level::kWarning, line);
+  }
+
+  void note_success(unsigned needs) {
+    const MutexLock lock(mutex_);
+    failing_ &= ~needs;
+    if (failing_ != 0 || logged_causes_.empty()) return;
+    logged_causes_.clear();
+    tell_(Level::kNotice, "the store works again");
+  }
 
  private:
   const std::function<void(Level, Bytes)> tell_;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/descriptor.h"
+#include "base/files.h"
 #include "base/numbers.h"
 #include "base/shared_by_key.h"
 #include "base/thread.h"
@@ -42,13 +43,8 @@ class NoRowsDriver final : public Driver {
   static Failure refusal() { return refused("load is none, so this store only reports changes"); }
 };
 
-void send_all(int socket, Bytes bytes) {
-  while (!bytes.empty()) {
-    const ssize_t sent = send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent < 0 && errno != EINTR) return;  // the next recv() ends the conversation
-    if (sent > 0) bytes.remove_prefix(sent);
-  }
-}
+// SIGPIPE is ignored. After a failure, the next recv() ends the conversation.
+void send_all(int socket, Bytes bytes) { write_all(socket, bytes); }
 
 bool has_input(int socket) {
   pollfd watched{socket, POLLIN, 0};

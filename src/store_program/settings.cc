@@ -46,24 +46,6 @@ Status set_headers(Settings& settings, Bytes text) {
   return Ok{};
 }
 
-Status set_read_only(Settings& settings, Bytes text) {
-  if (text != "yes" && text != "no") return Error{"read-only must be yes or no"};
-  settings.is_read_only = text == "yes";
-  return Ok{};
-}
-
-Status set_follow(Settings& settings, Bytes text) {
-  if (text != "yes" && text != "no") return Error{"follow must be yes or no"};
-  settings.follows = text == "yes";
-  return Ok{};
-}
-
-Status set_mirror(Settings& settings, Bytes text) {
-  if (text != "yes" && text != "no") return Error{"mirror must be yes or no"};
-  settings.mirrors = text == "yes";
-  return Ok{};
-}
-
 Status set_sql_time_zone(Settings& settings, Bytes text) {
   if (text != "utc" && text != "database") return Error{"sql-time-zone must be utc or database"};
   settings.own_sql_has_utc = text == "utc";
@@ -88,6 +70,7 @@ struct Setting {
   Bytes name;
   Bytes kinds;  // the kinds of store that have this setting
   Status (*set)(Settings&, Bytes);
+  bool Settings::*flag = nullptr;  // A setting of yes or no has this in place of `set`.
 };
 
 constexpr Setting kSettings[] = {
@@ -101,12 +84,12 @@ constexpr Setting kSettings[] = {
     {"save", "postgres sqlite mysql", set_text<&Settings::save_sql>},
     {"delete", "postgres sqlite mysql", set_text<&Settings::delete_sql>},
     {"sql-time-zone", "mysql", set_sql_time_zone},
-    {"follow", "postgres sqlite mysql", set_follow},
+    {"follow", "postgres sqlite mysql", nullptr, &Settings::follows},
     {"follow-tables", "postgres", set_text<&Settings::follow_tables>},
-    {"mirror", "postgres sqlite mysql", set_mirror},
+    {"mirror", "postgres sqlite mysql", nullptr, &Settings::mirrors},
     {"key-prefix", "postgres sqlite mysql http", set_text<&Settings::key_prefix>},
     {"timeout-ms", "postgres sqlite mysql http", set_timeout},
-    {"read-only", "postgres sqlite mysql http", set_read_only},
+    {"read-only", "postgres sqlite mysql http", nullptr, &Settings::is_read_only},
 };
 
 Result<Settings> if_complete(const Settings& settings) {
@@ -142,16 +125,11 @@ Result<Settings> if_complete(const Settings& settings) {
 }  // namespace
 
 Result<Settings> parse_settings(Bytes kind, std::span<const std::string> argv) {
-  Settings settings;
-  if (kind == "sqlite") {
-    settings.kind = DriverKind::kSqlite;
-  } else if (kind == "mysql") {
-    settings.kind = DriverKind::kMysql;
-  } else if (kind == "http") {
-    settings.kind = DriverKind::kHttp;
-  } else if (kind != "postgres") {
+  constexpr Bytes kKindNames[] = {"postgres", "sqlite", "mysql", "http"};  // by DriverKind
+  const Bytes* const known = std::ranges::find(kKindNames, kind);
+  if (known == std::end(kKindNames))
     return Error{"the first argument must be postgres, mysql, sqlite or http"};
-  }
+  Settings settings{.kind = static_cast<DriverKind>(known - kKindNames)};
   if (argv.size() % 2 != 0) return Error{"the last setting has no value"};
   for (size_t i = 0; i < argv.size(); i += 2) {
     const std::string &name = argv[i], &value = argv[i + 1];
@@ -162,7 +140,12 @@ Result<Settings> parse_settings(Bytes kind, std::span<const std::string> argv) {
       return Error{std::string(kind) + " has no setting " + name};
     }
     if (value.find('\0') != Bytes::npos) return Error{name + " contains a zero byte"};
-    RETURN_IF_ERROR(setting->set(settings, value));
+    if (setting->flag == nullptr) {
+      RETURN_IF_ERROR(setting->set(settings, value));
+    } else {
+      if (value != "yes" && value != "no") return Error{name + " must be yes or no"};
+      settings.*setting->flag = value == "yes";
+    }
   }
   RETURN_IF_ERROR(read_columns(settings));
   return if_complete(settings);

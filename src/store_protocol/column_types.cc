@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <cstdio>
 
+#include "base/format.h"
 #include "base/numbers.h"
 
 namespace cobnut {
@@ -52,11 +52,8 @@ std::string quoted_for_cli(Bytes word) {
   };
   if (!word.empty() && std::ranges::all_of(word, is_plain)) return std::string(word);
   std::string text = "\"";
-  for (const unsigned char c : word) {
-    char escaped[5];
-    snprintf(escaped, sizeof escaped, is_plain(c) || c == ' ' ? "%c" : "\\x%02x", c);
-    text += escaped;
-  }
+  for (const unsigned char c : word)
+    text += is_plain(c) || c == ' ' ? std::string(1, c) : formatted("\\x{:02x}", c);
   return text + '"';
 }
 

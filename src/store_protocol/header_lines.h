@@ -44,9 +44,7 @@ inline std::optional<std::vector<HeaderLine>> parse_header_lines(Bytes text) {
   if (text.size() > kTextBytesMax) return std::nullopt;
   std::vector<HeaderLine> headers;
   while (!text.empty()) {
-    const size_t end = std::min(text.find('\n'), text.size() - 1) + 1;
-    const Bytes line = without_blanks_around(text.substr(0, text.find('\n')));
-    text.remove_prefix(end);
+    const Bytes line = without_blanks_around(take_until(text, '\n'));
     if (line.empty()) continue;
     const size_t colon = line.find(':');
     if (colon == Bytes::npos) return std::nullopt;

@@ -4,16 +4,11 @@
 #include <set>
 #include <utility>
 
+#include "base/format.h"
 #include "base/quoting.h"
 
 namespace cobnut {
 namespace {
-
-Bytes without_spaces(Bytes text) {
-  while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
-  return text;
-}
 
 bool is_name_list(Bytes item) { return item.starts_with('(') && item.ends_with(')'); }
 
@@ -81,10 +76,10 @@ std::vector<Bytes> split_items(Bytes text) {
     is_in_list = opens_list || (is_in_list && c != ')');
     begins_name = opens_list || c == ',' || c == '.';
     if (c != ',' || is_in_list) continue;
-    items.push_back(without_spaces(text.substr(begin, at - begin)));
+    items.push_back(trimmed(text.substr(begin, at - begin)));
     begin = at + 1;
   }
-  items.push_back(without_spaces(text.substr(begin)));
+  items.push_back(trimmed(text.substr(begin)));
   return items;
 }
 
@@ -104,7 +99,7 @@ Result<ColumnNames> parse_column_names(Bytes text) {
     return Error{std::string(kColumnNamesAllowed)};
   }
   if (key.names.size() > kKeyColumnsMax)
-    return Error{"columns has a key of more than " + std::to_string(kKeyColumnsMax) + " columns"};
+    return Error{formatted("columns has a key of more than {} columns", kKeyColumnsMax)};
   std::vector<std::string> all;
   for (const ColumnsItem& item : items) all.insert(all.end(), item.names.begin(), item.names.end());
   std::ranges::sort(all);

@@ -1,13 +1,24 @@
 // The real disk: one file that bypasses the page cache.
 #include <fcntl.h>
+#include <linux/aio_abi.h>
 #include <linux/magic.h>
+#include <semaphore.h>
+#include <sys/eventfd.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
+#include <string>
+#include <vector>
 
-#include "tier/aio_queue.h"
+#include "base/assert.h"
+#include "base/descriptor.h"
+#include "base/mutex.h"
+#include "base/thread.h"
 #include "tier/disk.h"
 
 namespace cobnut::tier {
@@ -19,10 +30,132 @@ Error cannot(const std::string& what, int error) {
   return Error{"cannot " + what + ": " + strerror(error)};
 }
 
+// Reads a file with Linux's native AIO. It does not use io_uring, which the default profiles of
+// Docker and containerd block. Four system calls need no library.
+//
+// io_submit() sleeps while the device's queue is full, and not every device honours RWF_NOWAIT.
+// So each queue has a thread for that one call. The owner takes the answers from the kernel itself.
+class AioQueue final : public ReadQueue {
+ public:
+  // REQUIRES: `file` stays open for as long as the queue exists.
+  explicit AioQueue(int file) : file_(file) { sem_init(&has_work_, 0, 0); }
+  ~AioQueue() override {
+    {
+      const MutexLock lock(mutex_);
+      stops_ = true;
+    }
+    sem_post(&has_work_);
+    if (thread_.joinable()) thread_.join();
+    if (context_ != 0) syscall(SYS_io_destroy, context_);
+    if (event_ >= 0) close(event_);
+    sem_destroy(&has_work_);
+  }
+
+  Status open(bool with_descriptor) {
+    if (syscall(SYS_io_setup, kDepth, &context_) != 0)
+      return cannot("set up AIO, which the sysctl fs.aio-max-nr limits", errno);
+    if (with_descriptor) event_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (with_descriptor && event_ < 0) return cannot("open an eventfd", errno);
+    Result<Thread> started = start_thread("tier-reader", [this] { run(); });
+    RETURN_IF_ERROR(started);
+    thread_ = std::move(*started);
+    return Ok{};
+  }
+
+  void submit(std::span<DiskRead* const> reads) override {
+    MutexLock lock(mutex_);
+    const bool is_woken = !pending_.empty();
+    for (const DiskRead* read : reads) pending_.push_back(request_for(*read));
+    ASSERT_OP(pending_.size(), <=, kDepth);
+    lock.unlock();
+    if (!is_woken) sem_post(&has_work_);
+  }
+
+  size_t reap(std::span<DiskRead*, kDepth> ended, size_t least, int64_t wait_ms) override {
+    constexpr int64_t kWaitMsMax = 10;  // since a refused read does not end the kernel's wait
+    if (eventfd_t count = 0; event_ >= 0) eventfd_read(event_, &count);
+    std::array<io_event, kDepth> events;
+    timespec wait{.tv_sec = 0, .tv_nsec = std::min(wait_ms, kWaitMsMax) * 1'000'000};
+    const long result = syscall(SYS_io_getevents, context_, least, kDepth, events.data(), &wait);
+    size_t count = 0;
+    for (long i = 0; i < result; i++, count++) ended[count] = read_of(events[count]);
+    const MutexLock lock(mutex_);
+    for (const io_event& event : refused_) ended[count++] = read_of(event);
+    refused_.clear();
+    return count;
+  }
+
+  int descriptor() const override { return event_; }
+
+ private:
+  iocb request_for(const DiskRead& read) const {
+    iocb request{};
+    request.aio_data = reinterpret_cast<uint64_t>(&read);
+    request.aio_lio_opcode = IOCB_CMD_PREAD;
+    request.aio_fildes = static_cast<uint32_t>(file_);
+    request.aio_buf = reinterpret_cast<uint64_t>(read.buffer);
+    request.aio_nbytes = read.bytes;
+    request.aio_offset = static_cast<int64_t>(read.offset);
+    if (event_ < 0) return request;
+    request.aio_flags = IOCB_FLAG_RESFD;
+    request.aio_resfd = static_cast<uint32_t>(event_);
+    return request;
+  }
+
+  static DiskRead* read_of(const io_event& event) {
+    auto* const read = reinterpret_cast<DiskRead*>(event.data);
+    if (event.res >= 0) {
+      read->error = event.res == static_cast<int64_t>(read->bytes) ? 0 : EIO;
+    } else {
+      read->error = event.res == -EAGAIN ? ENOMEM : static_cast<int>(-event.res);
+    }
+    return read;
+  }
+
+  // ---- the thread
+
+  void run() {
+    for (std::vector<iocb> requests;; requests.clear()) {
+      sem_wait(&has_work_);
+      MutexLock lock(mutex_);
+      if (stops_) return;
+      requests.swap(pending_);
+      lock.unlock();
+      give_to_kernel(requests);
+    }
+  }
+
+  void give_to_kernel(std::span<iocb> requests) {
+    std::array<iocb*, kDepth> pointers;
+    for (size_t i = 0; i < requests.size(); i++) pointers[i] = &requests[i];
+    for (size_t next = 0; next < requests.size();) {
+      const long count = syscall(SYS_io_submit, context_, requests.size() - next, &pointers[next]);
+      if (count <= 0) note_refusal(requests[next], errno);
+      next += static_cast<size_t>(std::max(count, 1L));
+    }
+  }
+
+  void note_refusal(const iocb& request, int error) {
+    const MutexLock lock(mutex_);
+    refused_.push_back({.data = request.aio_data, .obj = 0, .res = -error, .res2 = 0});
+    if (event_ >= 0) eventfd_write(event_, 1);
+  }
+
+  const int file_;
+  aio_context_t context_ = 0;
+  int event_ = -1;
+  Thread thread_;
+  sem_t has_work_{};  // condition_variable_any would wake the thread into a locked mutex
+
+  Mutex mutex_;  // a leaf
+  std::vector<iocb> pending_ GUARDED_BY(mutex_);
+  std::vector<io_event> refused_ GUARDED_BY(mutex_);
+  bool stops_ GUARDED_BY(mutex_) = false;
+};
+
 class DirectFile final : public Disk {
  public:
   explicit DirectFile(int file) : file_(file) {}
-  ~DirectFile() override { close(file_); }
 
   // The device's logical block is the least that it reads. The first block is written for this,
   // since a read of preallocated space does not reach the device.
@@ -33,7 +166,7 @@ class DirectFile final : public Disk {
     if (const int error = write(0, {block.get(), kBlockBytesMax}))
       return cannot("write with O_DIRECT", error);
     for (; block_bytes_ <= kBlockBytesMax; block_bytes_ *= 2) {
-      if (pread(file_, block.get() + block_bytes_, block_bytes_, 0) > 0) return Ok{};
+      if (pread(file_.get(), block.get() + block_bytes_, block_bytes_, 0) > 0) return Ok{};
     }
     return cannot("read with O_DIRECT", errno);
   }
@@ -41,17 +174,20 @@ class DirectFile final : public Disk {
   size_t block_bytes() const override { return block_bytes_; }
 
   int write(uint64_t offset, Bytes blocks) override {
-    const ssize_t written = pwrite(file_, blocks.data(), blocks.size(), static_cast<off_t>(offset));
+    const ssize_t written =
+        pwrite(file_.get(), blocks.data(), blocks.size(), static_cast<off_t>(offset));
     if (written < 0) return errno;
     return static_cast<size_t>(written) == blocks.size() ? 0 : ENOSPC;
   }
 
   Result<std::unique_ptr<ReadQueue>> open_queue(bool with_descriptor) override {
-    return open_aio_queue(file_, with_descriptor);
+    auto queue = std::make_unique<AioQueue>(file_.get());
+    RETURN_IF_ERROR(queue->open(with_descriptor));
+    return std::unique_ptr<ReadQueue>(std::move(queue));
   }
 
  private:
-  const int file_;
+  const Descriptor file_;
   size_t block_bytes_ = kBlockBytesMin;
 };
 

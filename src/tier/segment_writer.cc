@@ -5,6 +5,7 @@
 #include <cstring>
 #include <thread>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "tier/value_record.h"
@@ -12,7 +13,6 @@
 namespace cobnut::tier {
 namespace {
 
-constexpr int64_t kRetryMsMin = 10, kRetryMsMax = 500;
 constexpr uint32_t kWitnessBytes = 32;
 constexpr std::chrono::seconds kSpareKept{1};
 
@@ -226,7 +226,7 @@ bool SegmentWriter::copy_if_buffered(const Stub& stub, char* to) {
 // ---- the thread
 
 void SegmentWriter::run() {
-  int64_t pause_ms = 0;
+  Backoff pause_ms(10, 500);
   while (!worker_.is_stopping()) {
     MutexLock lock(mutex_);
     if (full_.empty()) {
@@ -243,8 +243,8 @@ void SegmentWriter::run() {
     if (is_written) retire_front();
     lock.unlock();
     has_written_.notify_all();
-    pause_ms = is_written ? 0 : std::clamp(2 * pause_ms, kRetryMsMin, kRetryMsMax);
-    if (pause_ms > 0) worker_.wait_for(std::chrono::milliseconds(pause_ms));
+    if (is_written) pause_ms.reset();
+    if (!is_written) worker_.wait_for(std::chrono::milliseconds(pause_ms.grow()));
   }
 }
 
@@ -261,7 +261,7 @@ bool SegmentWriter::write(Buffer& buffer) {
   if (error == 0 && was_failing)
     log::warning("tier", "writes work again, after a failure or timeout");
   if (error != 0 && !had_failed) {
-    log::warning("tier", "a write has failed: %s. Its values stay in memory, and it is tried again",
+    log::warning("tier", "a write has failed: {}. Its values stay in memory, and it is tried again",
                  strerror(error));
   }
   return error == 0;

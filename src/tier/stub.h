@@ -43,15 +43,13 @@ struct Stub {
     return packed;
   }
   static Stub unpack(const char* packed, size_t key_bytes) {
-    uint64_t word;
-    memcpy(&word, packed, sizeof word);
-    Stub stub{.address = word * kRecordAlignment % kFileBytesMax,
-              .value_bytes = static_cast<uint32_t>(word << 1 >> 41),
-              .key_bytes = static_cast<uint16_t>(key_bytes),
-              .round = static_cast<uint8_t>(packed[12]),
-              .is_embstr = (word >> 63) != 0};
-    memcpy(&stub.checksum, packed + 8, sizeof stub.checksum);
-    return stub;
+    const auto word = load_as<uint64_t>(packed);
+    return {.address = word * kRecordAlignment % kFileBytesMax,
+            .value_bytes = static_cast<uint32_t>(word << 1 >> 41),
+            .checksum = load_as<uint32_t>(packed + 8),
+            .key_bytes = static_cast<uint16_t>(key_bytes),
+            .round = static_cast<uint8_t>(packed[12]),
+            .is_embstr = (word >> 63) != 0};
   }
 };
 

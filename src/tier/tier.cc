@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cinttypes>
 #include <cstring>
 #include <thread>
 
 #include "base/clock.h"
+#include "base/errors.h"
 #include "base/log.h"
 #include "tier/value_record.h"
 
@@ -92,6 +92,13 @@ Fault Tier::read_segment(const Pin& segment, std::string& bytes) {
 
 // ---- faults
 
+Bytes error_of(Fault fault) {
+  ASSERT(fault != Fault::kNone && fault != Fault::kGone);
+  if (fault == Fault::kNoMemory) return err::kTierNoMemory;
+  if (fault == Fault::kFailed) return err::kTierFailed;
+  return fault == Fault::kDamaged ? err::kTierDamaged : err::kTierTimeout;
+}
+
 void Tier::note_timeout(uint64_t address) {
   stats.read_timeouts++;
   if (timed_out_at_.exchange(address) != kNoTimeout) return;
@@ -118,8 +125,7 @@ Fault Tier::note_failure(const Stub& stub, bool is_value, int error) {
   constexpr int64_t kWarningPeriodMs = 10'000;
   if (const int64_t now_ms = monotonic_clock_ms(); now_ms >= next_warning_ms_.load()) {
     next_warning_ms_.store(now_ms + kWarningPeriodMs);
-    log::warning("tier",
-                 "a read has failed twice: %s. INFO tier counts such errors offset=%" PRIu64,
+    log::warning("tier", "a read has failed twice: {}. INFO tier counts such errors offset={}",
                  error == 0 ? "wrong checksum" : strerror(error), stub.address);
   }
   if (!is_value) return read_errors.judge({stub.address, stub.value_bytes, std::nullopt}, error);

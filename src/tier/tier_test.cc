@@ -284,8 +284,10 @@ TEST_CASE("tier: a read or a write does not time out because the process was sus
   const auto later = rig.begin(*other, 8, 1);
   Rig::finish(*other, *later);
   CHECK(later->loads()[0]->fault() == Fault::kTimeout);
-  rig.reader->submit();
   CHECK(!rig.tier->writer.is_failing());
+  // The reads stay overdue, but get a grace that a busy machine cannot use up.
+  rig.tier->settings.timeout_ms.store(Rig::kNeverMs);
+  rig.reader->submit();
   rig.disk->hangs_reads.store(false);
   rig.disk->hangs_writes.store(false);
   Rig::finish(*rig.reader, *group);

@@ -126,7 +126,8 @@ TEST_CASE("atomicity: a pipeline takes effect in order: an object is there befor
       done = true;
       return;
     }
-    while (!done) {
+    for (bool is_last = false; !is_last;) {
+      is_last = done;  // A reader that starts late still looks once.
       const std::string object = client.run({"GET", pointer}).text();
       if (object.empty()) continue;
       seen++;

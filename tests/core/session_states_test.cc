@@ -28,6 +28,7 @@ struct SessionFixture {
   Connection other;
   std::string id;  // id of the client that waits
   std::optional<RawSocket> subscriber;
+  size_t logged_bytes = 0;  // before the script was sent
 };
 
 struct StateCase {
@@ -54,12 +55,15 @@ std::string many_gets() {
 
 const StateCase kStateCases[] = {
     {.what = "a script runs",
-     .sent =
-         request({"EVAL", "while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end", "1", "a"}),
-     .prepare = nothing,
+     .sent = request({"EVAL",
+                      "redis.log(redis.LOG_WARNING, 'the script runs') "
+                      "while redis.call('PUBSUB', 'NUMSUB', 'go')[2] == 0 do end",
+                      "1", "a"}),
+     .prepare = [](SessionFixture& s) { s.logged_bytes = s.server->output().size(); },
      .has_begun =
          [](SessionFixture& s) {
-           return contains(s.other.run({"CLIENT", "LIST"}).text(), "cmd=eval");
+           // CLIENT LIST shows the command before the script holds its shard.
+           return contains(s.server->output().substr(s.logged_bytes), "the script runs");
          },
      .end =
          [](SessionFixture& s) {

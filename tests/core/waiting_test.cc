@@ -214,7 +214,7 @@ TEST_CASE("waiting: a paused client that is killed takes its command with it") {
 }
 
 TEST_CASE("waiting: nothing expires while clients are paused, and no expired key is seen") {
-  ServerProcess server;
+  ServerProcess server({"--enable-debug-command", "yes"});
   REQUIRE(server.ok());
   Connection client = server.connect();
   CHECK(client.run({"CLIENT", "PAUSE", "100000", "WRITE"}).text() == "OK");
@@ -227,11 +227,11 @@ TEST_CASE("waiting: nothing expires while clients are paused, and no expired key
   };
   CHECK(eventually([&] { return client.run({"GET", "due"}).is_nil(); }));
   CHECK(expired() == "expired_keys:1");
-  // In one go, so that it is there when the pause begins.
-  client.append({"SET", "due", "1", "PX", "200"});
-  client.append({"CLIENT", "PAUSE", "100000", "WRITE"});
-  CHECK(client.answer().text() == "OK");
-  CHECK(client.answer().text() == "OK");
+  // Active expiry is off until the pause has begun, so that the key is still there then.
+  CHECK(client.run({"DEBUG", "SET-ACTIVE-EXPIRE", "0"}).text() == "OK");
+  CHECK(client.run({"SET", "due", "1", "PX", "200"}).text() == "OK");
+  CHECK(client.run({"CLIENT", "PAUSE", "100000", "WRITE"}).text() == "OK");
+  CHECK(client.run({"DEBUG", "SET-ACTIVE-EXPIRE", "1"}).text() == "OK");
   CHECK(eventually([&] { return client.run({"GET", "due"}).is_nil(); }));
   CHECK(client.run({"TTL", "due"}).integer() == -2);
   CHECK(client.run({"EXISTS", "due"}).integer() == 0);

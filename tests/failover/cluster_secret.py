@@ -138,7 +138,8 @@ def test_bad_secret_files(group: Group) -> None:
     member = group.prepare(timeout_ms=PATIENT_MS)[0]
     contents = {"is empty": b"\xef\xbb\xbf\r\n", "fewer than 16": b"tiny-secret\n", "not plain text": bytes(range(64)),
                 "more than two lines": f"{SECRET}\n".encode() * 3,
-                "no comments": f"# as of this year\n{SECRET}".encode()}
+                "no comments": f"# as of this year\n{SECRET}".encode(),
+                "in UTF-16": f"{SECRET}\n".encode("utf-16") + b"an-appended-line-of-32-in-UTF-8\n"}
     paths = {"No such file": os.path.join(group.folder, "missing"), "not a regular file": group.folder}
     for number, (problem, content) in enumerate(contents.items()):
         paths[problem] = os.path.join(group.folder, f"bad-{number}")

@@ -132,8 +132,8 @@ def test_forwarding(group: Group) -> None:
     with replica.connect(WAIT_SECONDS) as script, replica.connect(WAIT_SECONDS) as operator:
         script.send_requests([["EVAL_RO", "while true do end", 0]])
         until("the replica is busy", lambda: resp.is_error(operator.call("PING"), "BUSY"))
-        with through(replica) as client:
-            client.ok("SET key value")
+        with through(replica) as client:  # A write might wait for this replica, whose script can hold it up.
+            assert client.call("STRLEN", "large") == 4 * MIB
         operator.ok("SCRIPT KILL")
 
 

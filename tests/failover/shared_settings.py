@@ -62,6 +62,13 @@ def await_equal(group: Group) -> Member:
     return master
 
 
+def lasting_client(group: Group, member: Member) -> Client:
+    """A member names a new master before it closes its clients. It counts itself as in sync only afterwards."""
+    until(f"{member.name} counts all members as in sync",
+          lambda: member.glance().get("failover_members_in_sync") == str(len(group.members)))
+    return group.connect(member)
+
+
 def admits(member: Member, user: str, password: str) -> bool:
     with Client(member.port, member.host) as client:
         return client.call("AUTH", user, password) == b"OK"
@@ -145,7 +152,7 @@ def test_restored_group_keeps_settings(group: Group) -> None:
 def test_replica_refuses_shared_change(group: Group) -> None:
     """its error names the master; it accepts a local option, and the value that a shared one has anyway"""
     master = form(group)
-    client = group.connect(group.replicas()[0])
+    client = lasting_client(group, group.replicas()[0])
     for words in [*CHANGES, ["CONFIG", "FORGET", "USER", "app"]]:
         client.expect("", f"READONLY *{master.address}", *words)
     client.ok("CONFIG SET maxmemory 1gb", "CONFIG SET timeout 100")
@@ -254,7 +261,7 @@ def test_edits_beside_shared_users(group: Group) -> None:
     """no member revives a deleted user for an earlier edit, or turns `default` on for an edit of requirepass"""
     admin = "user admin on >pw ~* +@all\n"
     form(group, admin + FILE + "requirepass old\n", password="old")
-    clients = [group.connect(member) for member in group.members]
+    clients = [lasting_client(group, member) for member in group.members]
     for member in group.members:
         give_file(member, admin + FILE.replace("gone on", "gone on &news"))
     run(clients[0], lines("AUTH admin pw; ACL DELUSER gone; ACL SETUSER default off"))

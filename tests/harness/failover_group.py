@@ -72,8 +72,14 @@ class Member(Server):
         self.flags += [flag, str(value)]
 
     def configure(self, option: str, value: object) -> None:
-        """The value holds at once, and after a restart."""
-        self.order("CONFIG", "SET", option, value)
+        """The value holds at once, and after a restart. It asks again if the member closes its clients meanwhile."""
+        def is_set() -> bool:
+            with contextlib.suppress(ConnectionError):
+                self.order("CONFIG", "SET", option, value)
+                return True
+            return False
+
+        until(f"{self.name} takes {option}", is_set)
         self.set_flag(option, value)
 
     # -- the process
@@ -275,8 +281,10 @@ class Group(Fixture):
         count = str(len(self.members))
         wanted = {"failover_state": "ok", "failover_ready": "1", "failover_members": count,
                   "failover_members_reachable": count}
-        is_whole = all(wanted.items() <= member.glance().items() for member in self.members)
-        return self.agreed_master(self.members) if is_whole else None
+        infos = [member.glance() for member in self.members]
+        master = self.agreed_master(self.members) if all(wanted.items() <= info.items() for info in infos) else None
+        # The members may have been ready under its predecessor.
+        return master if master and all(master.has_address(info["failover_master"]) for info in infos) else None
 
     def await_whole(self) -> Member:
         """Returns the master. All members must run."""

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import contextlib
 import glob
+import itertools
 import os
 import pathlib
 import pwd
@@ -24,12 +25,13 @@ from typing import Any
 
 from .needs import Need, library
 from .ports import HOST, reserved_ports
-from .programs import belong_to_parent_only
+from .programs import ROOT, belong_to_parent_only
 from .waiting import until
 
 SUPERUSER = "postgres"
 # These are no flags, so that ALTER SYSTEM can override them.
 FOR_STREAMS = "wal_level = logical\nmax_replication_slots = 32\nmax_wal_senders = 32\n"
+SERVERS_SO_FAR = itertools.count()
 
 
 def find(name: str, folder: str = "") -> str:
@@ -45,6 +47,17 @@ def program(name: str, folder: str = "") -> str:
     found = find(name, folder)
     assert found, f"PostgreSQL's {name} is missing" + (f" in {folder}" if folder else ": run tools/setup check")
     return found
+
+
+def take_template(programs: str) -> pathlib.Path | None:
+    """A copy of a new cluster takes a sixth of initdb's time. Returns where it is kept, or is to be kept.
+
+    Only the first server of a process gets it, so that each further one has its own system identifier and password.
+    """
+    if next(SERVERS_SO_FAR) > 0:
+        return None
+    built_ns = os.stat(program("initdb", programs)).st_mtime_ns
+    return pathlib.Path(ROOT, ".cache", "postgres", f"{os.geteuid()}-{built_ns}")
 
 
 def has_ended(pid: int) -> bool:
@@ -73,7 +86,11 @@ class Postgres:
         # The user nobody could not enter the directory of a fixture.
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="cobnut-postgres-"))
         self.endings.callback(shutil.rmtree, self.folder, ignore_errors=True)
+        self.template = None if standby_of else take_template(programs)
         self.password: str = standby_of.password if standby_of else secrets.token_hex(12)
+        self.original = self.template if self.template and self.template.exists() else None
+        if self.original:
+            self.password = (self.original / "password").read_text(encoding="utf-8").strip()
         self.password_file = self.folder / "password"
         self.password_file.write_text(self.password + "\n", encoding="utf-8")
         self.log_file = self.folder / "log"
@@ -99,14 +116,15 @@ class Postgres:
     def start(self) -> None:
         """Returns when it accepts logins. After `kill()` it has the same data and the same port."""
         if not (self.folder / "data").exists():
-            words = [program("initdb", self.programs), "--locale=C", "--encoding=UTF8", f"--username={SUPERUSER}",
-                     "--auth=scram-sha-256", "--pwfile=password"]
             if self.primary:
-                words = [program("pg_basebackup", self.programs), "--write-recovery-conf", "--checkpoint=fast",
-                         f"--dbname={self.primary.address()} password={self.password}"]
-            run = subprocess.run([*words, "--pgdata=data", "--no-sync"],
-                                 capture_output=True, text=True, check=False, **self.as_owner)
-            assert run.returncode == 0, run.stderr
+                self.make_data("pg_basebackup", "--write-recovery-conf", "--checkpoint=fast",
+                               f"--dbname={self.primary.address()} password={self.password}")
+            elif self.original:
+                subprocess.run(["cp", "-a", self.original / "data", self.folder], check=True)
+            else:
+                self.make_data("initdb", "--locale=C", "--encoding=UTF8", f"--username={SUPERUSER}",
+                               "--auth=scram-sha-256", "--pwfile=password")
+                self.keep_as_template()
             with open(self.folder / "data/postgresql.conf", "a", encoding="utf-8") as file:
                 file.write(FOR_STREAMS)
             if self.host != HOST:
@@ -117,6 +135,20 @@ class Postgres:
                                              *(f"--{s}" for s in self.settings)],
                                             stdout=log, stderr=log, preexec_fn=belong_to_parent_only, **self.as_owner)
         until("PostgreSQL is ready", self.is_ready)
+
+    def make_data(self, name: str, *options: str) -> None:
+        run = subprocess.run([program(name, self.programs), *options, "--pgdata=data", "--no-sync"],
+                             capture_output=True, text=True, check=False, **self.as_owner)
+        assert run.returncode == 0, run.stderr
+
+    def keep_as_template(self) -> None:
+        if not self.template:
+            return
+        self.template.parent.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=self.template.parent) as staging:
+            subprocess.run(["cp", "-a", self.folder, f"{staging}/copy"], check=True)
+            with contextlib.suppress(OSError):  # another process was quicker
+                os.rename(f"{staging}/copy", self.template)
 
     def is_ready(self) -> bool:
         assert self.process and self.process.poll() is None, self.log_file.read_text(encoding="utf-8")

@@ -170,12 +170,11 @@ class Runner(argparse.ArgumentParser):
         # This option and the variable name the same directory by one of its files.
         self.add_argument("--disk-faults", default=os.environ.get("COBNUT_DISK_LIBRARY"), help=argparse.SUPPRESS)
 
-    def add_old_binary(self, what: str, repeats: bool = False) -> None:
-        """`options.old_binary` is then a path or empty. If the option may repeat, it is a list."""
+    def add_old_binary(self, what: str) -> None:
+        """`options.old_binary` is then a path or empty."""
         for names, text in ((["--old-binary"], what), (["--old", "--released"], argparse.SUPPRESS)):
             self.add_argument(*names, dest="old_binary", metavar="PATH", help=text,
-                              type=lambda path: path and os.path.abspath(path),
-                              action="append" if repeats else "store", default=[] if repeats else "")
+                              type=lambda path: path and os.path.abspath(path), default="")
 
     def parse(self, takes_test_binary: bool = True) -> argparse.Namespace:
         """`make asan-integration` and its like name their server in COBNUT_TEST_BINARY, which overrides --binary."""

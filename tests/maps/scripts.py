@@ -191,6 +191,31 @@ def test_workers_put_jobs_back(fixture: MapFixture) -> None:
         assert node.stats(name)["bytes"] < 2 * LIMIT
 
 
+def test_retries_larger_than_jobs(fixture: MapFixture) -> None:
+    """each small job of a full map comes back with a long traceback, but a worker cannot multiply the jobs"""
+    node = fixture.server({"jobs:*": f"max-size {SIZE} eviction none"})
+    client, worker = fixture.connect(node), str(uuid.uuid4())
+    added = sum(not is_full(dispatch(client, "add", number, "x" * 200), "jobs:*") for number in range(600))
+    for _ in range(added):
+        job = dispatch(client, "fetch", worker=worker)
+        assert not is_full(dispatch(client, "add", job, "x" * 2000, worker=worker, queue="later"), "jobs:*")
+        assert dispatch(client, "finish", job, worker=worker) == 1
+    assert node.stats("jobs:*")["bytes"] > 5 * LIMIT
+    children = [dispatch(client, "add", f"child{number}", 1, worker=worker) for number in range(600)]
+    assert is_full(children[-1], "jobs:*")
+
+
+def test_many_workers_poll_full_map(fixture: MapFixture) -> None:
+    """after 500 new processes have polled an empty queue, each of them may fetch a job and put it back"""
+    node = fixture.server({"jobs:*": "max-size 400kb eviction none"})
+    client, workers = fixture.connect(node), [str(uuid.uuid4()) for _ in range(500)]
+    add_until_refused(client, "jobs:*")
+    assert [dispatch(client, "fetch", worker=worker, queue="empty") for worker in workers] == [None] * len(workers)
+    for worker in workers:
+        assert not is_full(dispatch(client, "add", worker, 1, worker=worker, queue="later"), "jobs:*")
+    assert not is_full(dispatch(client, "fetch", worker=str(uuid.uuid4())), "jobs:*")
+
+
 def test_workers_with_unique_arguments(fixture: MapFixture) -> None:
     """producers and workers share a script whose first argument is an id, and only the producers are refused"""
     script = """

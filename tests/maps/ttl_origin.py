@@ -1,6 +1,6 @@
 """A key knows whether its TTL is the map's or a client's, wherever it goes. Which commands restart the map's TTL."""
 from tests.harness import HOST, Client
-from tests.harness.fixtures.maps import DURABLE, MapFixture, has_map_ttl, log_format
+from tests.harness.fixtures.maps import DURABLE, MapFixture, has_map_ttl
 from tests.harness.marks import smoke
 from tests.harness.migrations.one_slot import TAG, atomically, finish_atomic, hold_atomic, key_by_key
 from tests.harness.programs import redis_server
@@ -72,21 +72,18 @@ def test_ttl_conditions(fixture: MapFixture) -> None:
 
 
 def test_origin_in_log(fixture: MapFixture) -> None:
-    """the log keeps whose TTL a key has, through compactions and starts without the map; only that needs format 4"""
+    """the log keeps whose TTL a key has, through compactions and starts without the map"""
     node = fixture.server(MAPS | {"cache:*": "ttl 1h persistence no"}, *DURABLE)
     client = fixture.connect(node)
     run(client, lines("SET m:own 1 EX 9000; SET cache:1 1; SET plain 1"))
-    assert log_format(node) < 4
     keys = write_histories(client, "first")
     run(client, [("HSET", "m:parts", field, "x" * 100) for field in range(4000)])
     keys["m:parts"] = True
-    assert log_format(node) == 4
     check_origins(client := node.restart(node.kill), keys)
     node.compact()
     keys |= write_histories(client, "second")
     check_origins(node.restart(node.kill, {}), keys)
     node.compact()
-    assert log_format(node) == 4
     check_origins(node.restart(node.terminate, MAPS), keys)
 
 

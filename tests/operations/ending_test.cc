@@ -126,16 +126,17 @@ const Requests kWrites = {
     {"DEBUG", "RELOAD"},   {"BLPOP", "l", "0"},
     {"FUNCTION", "FLUSH"}, {"EVAL", "return redis.call('SET', 'a', 'lost')", "1", "a"}};
 
-// Asks these again and again until the server is gone, or serves. Returns how many were refused.
-int ask_while_reading(int port, const Requests& requests, bool will_serve) {
+// Asks these again and again until the server is gone, or serves. Counts those that are refused.
+void ask_while_reading(int port, const Requests& requests, bool will_serve,
+                       std::atomic<int>& refused) {
   Connection client(port);
-  for (int refused = 0;;) {
+  for (;;) {
     for (const std::vector<std::string>& argv : requests) {
       const Answer answer = client.run(argv);
-      if (!answer.ok()) return refused;
+      if (!answer.ok()) return;
       if (will_serve && !answer.text().starts_with("LOADING ")) {
         CHECK(client.run({"PING"}).text() == "PONG");
-        return refused;
+        return;
       }
       CAPTURE(argv[0]);
       CHECK(answer.text().starts_with("LOADING "));
@@ -166,7 +167,7 @@ TEST_CASE("ending: while data are read, -LOADING for all that could see or chang
     const std::string before = directory.read("dump.rdb");
     HeldStart start(directory, kept);
     std::atomic<int> refused{0};
-    std::thread asks([&] { refused = ask_while_reading(start.port(), kReads, true); });
+    std::thread asks([&] { ask_while_reading(start.port(), kReads, true, refused); });
     Connection client(start.port());
     CHECK(info_value(client, "persistence", "loading") == "1");
     CHECK(client.run({"CONFIG", "SET", "dir", "/"}).is_error());
@@ -179,9 +180,9 @@ TEST_CASE("ending: while data are read, -LOADING for all that could see or chang
     CHECK(client.run({"SET", "a", "lost"}).text().starts_with("LOADING "));
     CHECK(client.run({"EXEC"}).text().starts_with("EXECABORT "));
     CHECK(directory.read("dump.rdb") == before);
+    CHECK(eventually([&] { return refused > 0; }));
     start.go_on();
     asks.join();
-    CHECK(refused > 0);
     CHECK(client.run({"GET", "a"}).text() == "kept");
     CHECK(client.run({"DBSIZE"}).integer() == 101);
     client.run({"SHUTDOWN", "NOSAVE"});
@@ -201,14 +202,14 @@ TEST_CASE("ending: when data can't be read, clients get -LOADING to the end, and
   std::atomic<int> refused{0};
   std::vector<std::thread> ask;
   for (int i = 0; i < 4; i++)
-    ask.emplace_back([&] { refused += ask_while_reading(start.port(), requests, false); });
+    ask.emplace_back([&] { ask_while_reading(start.port(), requests, false, refused); });
   CHECK(eventually([&] {  // they are connected
     Connection client(start.port());
     return std::stoi(info_value(client, "clients", "connected_clients")) >= 5;
   }));
+  CHECK(eventually([&] { return refused > 0; }));
   start.go_on();
   for (std::thread& thread : ask) thread.join();
-  CHECK(refused > 0);
   CHECK(start.wait_for_end().status == 1);
   CHECK(directory.read("dump.rdb") == before);
 }

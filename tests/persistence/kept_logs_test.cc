@@ -13,7 +13,6 @@
 #include "command_api/changes/record_content.h"
 #include "persist/aof/reader/log_reader.h"
 #include "persist/testing/test_log.h"
-#include "server_state/feature_table.h"
 #include "tests/support/folder.h"
 #include "tests/support/server_process.h"
 
@@ -240,7 +239,7 @@ void check_expectations(Connection& client, std::span<const Expectation> expecta
   }
 }
 
-void check_log(const std::string& files, int format = aof::kFirstFormat) {
+void check_log(const std::string& files, int format = 1) {
   CAPTURE(files);
   const Directory directory;
   std::filesystem::copy(files, directory.path + "/log");
@@ -248,13 +247,10 @@ void check_log(const std::string& files, int format = aof::kFirstFormat) {
   REQUIRE(server.ok());
   Connection client = server.connect();
   check_expectations(client, kExpectations);
-  if (format >= kFeatures.oldest(kModuleTypesFeature)->log_format)
-    check_expectations(client, kModuleExpectations);
-  if (format >= kFeatures.oldest(kExtendedStreamsFeature)->log_format)
-    check_expectations(client, kExtendedExpectations);
-  if (format >= kFeatures.oldest(kFeatures.of_type(Type::kSuggestions))->log_format)
-    check_expectations(client, kSuggestionExpectations);
-  if (format >= aof::kPieceFormat) check_expectations(client, kPiecedExpectations);
+  if (format >= 5) check_expectations(client, kModuleExpectations);
+  if (format >= 6) check_expectations(client, kExtendedExpectations);
+  if (format >= 7) check_expectations(client, kSuggestionExpectations);
+  if (format >= 8) check_expectations(client, kPiecedExpectations);
 }
 
 TEST_CASE("kept logs: each format version is read, with all types of values and records") {
@@ -302,7 +298,7 @@ TEST_CASE("kept logs: the server of today writes one with the same content") {
 class LaterLog {
  public:
   void write(const std::string& from) {
-    log_.format = aof::kSecondFormat;
+    log_.format = 2;
     log_.begin(1);
     old_value("text", false);
     in_older_files_ = true;

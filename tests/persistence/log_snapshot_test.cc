@@ -101,6 +101,7 @@ TEST_CASE("backup: it stays as it is when the log goes on, and can be taken of a
     Connection client = server.connect();
     client.run({"SET", "a", "1"});
     CHECK(client.run({"BACKUP", "first"}).text() == "OK");
+    CHECK(std::filesystem::is_directory(directory.path + "/backups/first/snapshot"));
     client.run({"SET", "a", "2"});
     client.run({"BGREWRITEAOF"});
     CHECK(eventually([&] { return info_value(client, "default", "aof_rewrites") == "1"; }));

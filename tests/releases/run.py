@@ -14,8 +14,6 @@ import tempfile
 import xml.etree.ElementTree
 from typing import NamedTuple
 
-from tests.harness.needs import SYSTEM_PYTHON
-
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 REASONS = ("corrected", "wording", "internals")
 LISTED = re.compile(rf"(\w+ \w+) +({'|'.join(REASONS)}): \S.*")
@@ -100,13 +98,6 @@ def prepare_build(tree: pathlib.Path, binary: pathlib.Path, own_build: pathlib.P
     return build
 
 
-def prefer_system_python(folder: pathlib.Path) -> None:
-    """The scenarios were written for it. Other builds of Python lack calls that they use, such as pidfd_open()."""
-    folder.mkdir()
-    (folder / "python3").symlink_to(SYSTEM_PYTHON)
-    os.environ["PATH"] = f"{folder}:{os.environ['PATH']}"
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("version", choices=[path.stem for path in pathlib.Path(__file__).parent.glob("*.txt")])
@@ -118,7 +109,6 @@ def main() -> int:
         os.chmod(folder, 0o755)  # some scenarios start their programs as another user
         tree = pathlib.Path(folder, options.version)
         check_out(options.version, tree)
-        prefer_system_python(pathlib.Path(folder, "bin"))
         build = prepare_build(tree, options.binary.absolute(), options.build.absolute())
         # The label `install` tests how the release's tree is packed, and not what a server does.
         subprocess.run([sys.executable, ROOT / "tools/run_tests", build, "-LE", "install", *of_ctest], check=False)

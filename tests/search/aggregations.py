@@ -8,7 +8,6 @@ from tests.harness import HOST, Client
 from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.marks import long, smoke, unsanitized
 from tests.harness.migrations import moves
-from tests.harness.needs import require
 from tests.harness.requests import lines, run, script
 from tests.harness.slots import SLOTS
 
@@ -63,10 +62,9 @@ def test_aggregations_in_cluster(fixture: SearchFixture) -> None:
 
 @long
 def test_aggregations_beside_previous_release(fixture: SearchFixture) -> None:
-    """a master beside one of --old-binary, if that has search, aggregates as one server does"""
+    """a master beside one of --old-binary aggregates as one server does"""
     fixture.programs = [fixture.binary, fixture.old_release()]
     nodes = fixture.form_groups([range(SLOTS // 2), range(SLOTS // 2, SLOTS)], [])
-    require(nodes[1].ask("FT._LIST") == [], "an --old-binary with search", in_ci=False)
     check_like_one_server(fixture, nodes)
 
 

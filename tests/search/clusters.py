@@ -8,7 +8,7 @@ from typing import Any
 from tests.harness import HOST, Client, Router, resp, until
 from tests.harness.cluster import QUICK_FAILOVER, Node
 from tests.harness.fixtures.maps import NO_MAPS, MapNode
-from tests.harness.marks import long, smoke
+from tests.harness.marks import smoke
 from tests.harness.migrations import moves
 from tests.harness.migrations.gate import Gate
 from tests.harness.programs import redis_server
@@ -259,20 +259,10 @@ def test_cluster_users(fixture: SearchFixture) -> None:
     script(app, "FT._NODE READ x -> NOPERM* \n FT._NODE WRITE x -> NOPERM* \n FT.DROPINDEX i DD -> OK")
 
 
-def check_master_without_search(fixture: SearchFixture, program: str) -> None:
-    fixture.programs = [fixture.binary, program]
+def test_redis_master(fixture: SearchFixture) -> None:
+    """beside a master of another make no index is made, and the error names that master"""
+    fixture.programs = [fixture.binary, redis_server()]
     node, other = fixture.form_groups([range(100), range(100, SLOTS)], [])
     for line in (CREATE, "FT.SEARCH i *"):
         fixture.connect(node).expect(line, f"ERR the master {other.address} cannot search*")
     assert "name=i" not in node.text("INFO", "search")
-
-
-def test_redis_master(fixture: SearchFixture) -> None:
-    """beside a master of another make no index is made, and the error names that master"""
-    check_master_without_search(fixture, redis_server())
-
-
-@long
-def test_old_master(fixture: SearchFixture) -> None:
-    """beside an --old-binary master without search no index is made, and the error names that master"""
-    check_master_without_search(fixture, fixture.old_release())

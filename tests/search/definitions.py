@@ -3,7 +3,7 @@ from tests.harness import HOST, resp, until
 from tests.harness.fixtures.http import answers, request
 from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.fixtures.modules import ScriptedMaster
-from tests.harness.marks import long, smoke
+from tests.harness.marks import smoke
 from tests.harness.requests import lines, run, script
 
 from .fixture import CREATE, SearchFixture, await_indexed, fill, found, hold_backfill, index_info, total
@@ -103,24 +103,6 @@ def test_redis_as_master(fixture: SearchFixture) -> None:
     replica.await_log("GEOSHAPE")
     assert found(fixture.connect(replica), "@n:[1 1]", "live") == ["d:1"]
     script(replica.restart(replica.terminate), "FT._LIST -> [i] \n FT.SEARCH live * NOCONTENT -> [1 d:1]")
-
-
-@long
-def test_old_release(fixture: SearchFixture) -> None:
-    """--old-binary keeps the definitions as a replica and in its log, and they work again after an upgrade"""
-    program, master = fixture.old_release(), fixture.logged()
-    keys = fill(client := fixture.connect(master), 20)
-    client.ok(CREATE)
-    old = fixture.replica(master, NO_MAPS, program=program)
-    client.ok("FT.ALIASADD live i")
-    old.await_synced(master)
-    old.order("REPLICAOF", "NO", "ONE")
-    assert found(fixture.connect(fixture.replica(old, NO_MAPS)), index="live") == keys
-    master.program = program
-    master.restart(master.terminate).expect("DEL d:0", "1")
-    master.compact()
-    master.program = fixture.binary
-    assert found(master.restart(master.terminate), index="live") == keys[1:]
 
 
 def test_operators(fixture: SearchFixture) -> None:

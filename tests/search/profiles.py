@@ -3,13 +3,12 @@ import random
 from collections.abc import Iterator
 from typing import Any
 
-from tests.harness import Client, resp, until
-from tests.harness.marks import long, needs, unsanitized
-from tests.harness.needs import library, require
+from tests.harness import Client, until
+from tests.harness.marks import needs, unsanitized
+from tests.harness.needs import library
 from tests.harness.requests import fields_of, run, script
-from tests.harness.slots import SLOTS
 
-from .clusters import KEYS, with_index, write
+from .clusters import with_index
 from .fixture import CREATE, SearchFixture
 
 SHOP = ("FT.CREATE i PREFIX 1 d: SCHEMA title TEXT NOSTEM body TEXT NOSTEM tag TAG CASESENSITIVE INDEXMISSING "
@@ -225,16 +224,3 @@ def test_profile_in_a_cluster(fixture: SearchFixture) -> None:
         assert {shard["Shard ID"]: fields_of(shard["Iterators profile"])["Matches"] for shard in shards} == sizes
     shards = profile(nodes[0].client(), "AGGREGATE", *GROUPS.split())["shards"]
     assert sum(dict(stages(shard))["Filter"] for shard in shards) == 40
-
-
-@long
-def test_profile_beside_previous_release(fixture: SearchFixture) -> None:
-    """beside a master of --old-binary the results are whole, and a warning stands for what was not measured"""
-    fixture.programs = [fixture.binary, fixture.old_release()]
-    new, old = fixture.form_groups([range(SLOTS // 2), range(SLOTS // 2, SLOTS)], [])
-    require(old.ask("FT._LIST") == [] and resp.is_error(old.ask("FT.EXPLAIN", "i", "*"), "ERR"),
-            "an --old-binary with search, but without FT.PROFILE", in_ci=False)
-    new.order(*CREATE.split())
-    write(new, [("HSET", key, "n", n, "tag", "all") for n, key in enumerate(KEYS)])
-    warnings = {shard["Shard ID"]: shard["Warning"] for shard in check_cluster(fixture.connect(new))}
-    assert warnings[new.id] == "None" and warnings[old.id].startswith("Not measured"), warnings

@@ -4,17 +4,14 @@ import html.parser
 import pathlib
 import re
 import shlex
-import shutil
 from typing import Any
 
-from tests.harness import HOST, Client, resp, until
+from tests.harness import Client, resp, until
 from tests.harness.cluster import Node
-from tests.harness.fixtures.maps import NO_MAPS, log_format, syncs_of
+from tests.harness.fixtures.maps import NO_MAPS, syncs_of
 from tests.harness.fixtures.modules import ScriptedMaster
-from tests.harness.marks import long
 from tests.harness.programs import ROOT
 from tests.harness.requests import fields_of, lines, names, run, script
-from tests.harness.slots import SLOTS
 
 from .clusters import join, write
 from .fixture import SearchFixture, found
@@ -25,7 +22,6 @@ UPDATE = "FT.SYNUPDATE i hazel cobnut filbert"
 DUMPED = "[cobnut [hazel] filbert [hazel]]"
 KEYS = names("d:", 8)
 DOCUMENTS = [("HSET", key, "text", "a cobnut") for key in KEYS]
-REFUSAL = "ERR a replica lacks synonyms*"
 
 
 def snippets(client: Client, query: str, index: str = "i") -> list[bytes]:
@@ -126,7 +122,6 @@ def test_synonyms_last(fixture: SearchFixture) -> None:
     early, client = fixture.replica(master, NO_MAPS), fixture.connect(master)
     run(client, [CREATE.split(), *DOCUMENTS])
     early.await_synced(master)
-    assert log_format(master) < 7
     run(client, lines(f"MULTI; CLIENT KILL TYPE replica; {UPDATE}; EXEC; FT.ALIASADD live i; FT.ALIASADD gone i;"
                       "FT.ALIASDEL gone; FT.ALTER i SCHEMA ADD n NUMERIC"))
     early.await_synced(master)
@@ -137,17 +132,18 @@ def test_synonyms_last(fixture: SearchFixture) -> None:
     check_synonyms(master.restart(master.terminate))
     master.compact()
     check_synonyms(master.restart(master.kill), "live")
-    assert log_format(master) >= 7 and log_format(late) >= 7
 
 
 def test_synonyms_in_a_dump(fixture: SearchFixture) -> None:
-    """dump.rdb has the synonyms, and a log that begins from it has their format"""
+    """dump.rdb has the synonyms, and so has a log that begins from it"""
     node, client = fixture.node()
     run(client, [CREATE.split(), UPDATE.split(), *DOCUMENTS, ("SAVE",)])
     check_synonyms(client := node.restart(node.kill))
     client.ok("CONFIG SET appendonly yes")
     node.await_compacted()
-    assert log_format(node) >= 7
+    node.flags += ["--appendonly", "yes"]
+    pathlib.Path(node.folder, "dump.rdb").unlink()
+    check_synonyms(node.restart(node.terminate))
 
 
 def test_synonyms_from_redis(fixture: SearchFixture) -> None:
@@ -198,55 +194,3 @@ def test_synonyms_beside_other_changes(fixture: SearchFixture) -> None:
         assert other.call("FT.ALIASLIST", "i") == [f"alias{lap}".encode()]
         race("FT.DROPINDEX i", "second")
         assert other.call("FT._LIST") == []
-
-
-@long
-def test_synonyms_and_old_replica(fixture: SearchFixture) -> None:
-    """an --old-binary without synonyms keeps them off its master, cannot sync, refuses the log, and reads a dump"""
-    program, master = fixture.old_release(), fixture.logged()
-    old, client = fixture.replica(master, NO_MAPS, program=program), fixture.connect(master)
-    run(client, [CREATE.split(), *DOCUMENTS])
-    client.expect(UPDATE, REFUSAL)
-    assert resp.is_error(client.call_all(lines(f"MULTI; SET half 1; {UPDATE}; EXEC"))[-1], "EXECABORT")
-    old.order("REPLICAOF", "NO", "ONE")
-    until("the update is accepted", lambda: client.text(UPDATE) == "OK")
-    master.compact()
-    master.restart(master.terminate).close()
-    old.order("REPLICAOF", HOST, master.port)
-    old.await_log("a replica lacks synonyms")
-    master.order("SAVE")
-    master.kill()
-    master.program = program
-    master.start()
-    assert master.await_exit() == 1 and "start the newer version" in master.log()
-    master.flags += ["--appendonly", "no"]
-    shutil.rmtree(pathlib.Path(master.folder, "log"))
-    assert found(master.restart(master.kill), "cobnut") == KEYS
-
-
-@long
-def test_search_box_and_old_master(fixture: SearchFixture) -> None:
-    """beside an --old-binary master snippets work and synonyms are refused; one that joins later cannot lose them"""
-    def upgrade(one: Node) -> None:
-        one.order("SAVE")
-        fixture.kill(one)
-        one.program = fixture.binary
-        fixture.revive(one)
-
-    fixture.programs = [fixture.binary, program := fixture.old_release(), program]
-    node, old, replica = fixture.form_groups([range(SLOTS // 2), range(SLOTS // 2, SLOTS)], [0])
-    node.await_replica(0)
-    client = fixture.connect(node)
-    client.ok(CREATE)
-    write(node, DOCUMENTS)
-    assert old.ask("DBSIZE") > 0 and snippets(client, "cob*") == [b"a [cobnut]"] * len(KEYS)
-    client.expect(UPDATE, REFUSAL)
-    upgrade(replica)
-    until("the old master is named", lambda: f"the master {old.address} lacks synonyms" in client.text(UPDATE))
-    upgrade(old)
-    until("the update is accepted", lambda: client.text(UPDATE) == "OK")
-    fixture.programs = [program]
-    newcomer = fixture.connect(join(fixture))
-    for line in ("FT.SEARCH i filbert", "FT.ALIASADD live i", "FT.DROPINDEX i"):
-        newcomer.expect(line, "ERR the nodes have different versions*")
-    check_synonyms(client)

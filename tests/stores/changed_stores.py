@@ -215,7 +215,7 @@ def test_master_without_slots_changes_store(fixture: StoreFixture) -> None:
 
 def test_former_store_unknown(fixture: StoreFixture) -> None:
     """the data of an --old-binary load whole, and it reads those of this server"""
-    table, program = two_tables(fixture), fixture.release(has_stores=True)
+    table, program = two_tables(fixture), fixture.old_release()
     node = fixture.server(reading(table, "texts"), *DURABLE, program=program)
     node.order("SET", "m:1", "own")
     for each in (fixture.binary, program):

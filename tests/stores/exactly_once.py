@@ -14,7 +14,6 @@ from tests.harness.requests import lines, run
 
 from .order import with_each_sql
 from .shop import Shop, flags_of, order, print_sql, run_script
-from .upgrades import released
 
 TAKE_ONE = "HINCRBY p:1 stock -1"  # The line's trigger makes the same change.
 TAKE_BACK = "HINCRBY p:1 stock 1"  # Together with the trigger, it leaves the old value.
@@ -305,23 +304,3 @@ def test_print_sql(fixture: StoreFixture, table: AnyTable) -> None:
     assert (second.returncode, second.stdout, second.stderr) == (0, "", "") and "cobnut_writers" not in check()
     wrong = print_sql(fixture, {"p:*": shop.maps["p:*"].replace("table p", "table none")})
     assert isinstance(table, MysqlTable) or wrong.returncode == 1 and wrong.stderr.startswith("-- cobnut: "), wrong
-
-
-@long
-@with_each("postgres", "mysql")
-def test_half_upgraded_increments(fixture: StoreFixture, table: RemoteTable) -> None:
-    """a group hands over between --old-binary and this server, with one increment committed and one pending"""
-    shop = Shop(fixture, table)
-    old = released(fixture, "0.6.0")
-    group = shop.form_group([old])
-    for turn in range(1, 7):
-        master = group.await_whole()
-        heir = next(each for each in group.members if (each.program == os.path.abspath(old)) !=
-                    (master.program == os.path.abspath(old)))
-        shop.await_health(master)
-        with shop.at_commits("hold answer") as hit:
-            run(master.connect(), lines(f"MULTI; HSET o:{turn} note shop-order; HINCRBY p:2 stock 1; EXEC"))
-            until("the batch is committed", lambda: hit)
-            run(master.connect(), lines("HINCRBY p:2 stock 2; HINCRBY p:3 stock 1"))
-            shop.await_sent(hand_over(group, "TO", *heir.address.split(":")))
-        assert table.sql("SELECT stock FROM p WHERE id > 1 ORDER BY id") == [str(1000 + 3 * turn), str(1000 + turn)]

@@ -1,7 +1,7 @@
 """Writes that build on a loaded row, which has since gone or got columns, or has numbers that a document lacks."""
 from typing import cast
 
-from tests.harness import HOST, until
+from tests.harness import until
 from tests.harness.fixtures.databases import AnyTable
 from tests.harness.fixtures.map_functions import load_functions
 from tests.harness.fixtures.maps import DURABLE, Maps
@@ -11,6 +11,8 @@ from tests.harness.migrations.one_slot import TAG, atomically, key_by_key
 from tests.harness.needs import DIRECT_IO
 from tests.harness.requests import lines, script
 from tests.harness.slots import SLOTS
+
+from .upgrades import released
 
 GONE = "STORE *no longer exists*"
 ROUNDS = "STORE *cannot hold exactly*"
@@ -81,24 +83,15 @@ def test_deleted_row_later(fixture: StoreFixture, table: AnyTable) -> None:
 @long
 @with_each("sqlite")
 def test_deleted_row_released(fixture: StoreFixture, table: AnyTable) -> None:
-    """a write to a deleted row inserts it if --old-binary, up to 0.4.0, has made or sends it, by log or failover"""
-    released = fixture.release(has_stores=True)
-    maps = accounts(table, BEHIND)
-    node, _ = fixture.serve_maps(maps, *DURABLE)
-    for key, program in ((1, released), (2, fixture.binary)):
-        patch_deleted_row(node, table, key)
-        node.kill()
-        node.program = program
-        node.restart(node.kill).close()
-        node.await_sent()
-    old = cast(StoreNode, fixture.server(maps, "--save", "", "--replicaof", HOST, node.port, program=released))
-    for key, master, replica in ((3, node, old), (4, old, node)):
-        replica.await_synced(master)
-        patch_deleted_row(master, table, key)
-        replica.tune("write-delay 1ms")
-        hand_over(master, replica)
-        replica.await_sent()
-    assert table.sql("SELECT id FROM accounts WHERE bal = 501 ORDER BY id") == list("1234")
+    """a write to a deleted row inserts it if it is from the log of 0.4.0"""
+    program = released(fixture, "0.4.0")
+    node = cast(StoreNode, fixture.server(accounts(table, BEHIND), "--save", "", *DURABLE, program=program))
+    patch_deleted_row(node, table, 1)
+    node.kill()
+    node.program = fixture.binary
+    node.restart(node.kill).close()
+    node.await_sent()
+    assert table.sql("SELECT id FROM accounts WHERE bal = 501") == ["1"]
 
 
 @long.on("postgres", "mysql")

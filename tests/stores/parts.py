@@ -143,7 +143,7 @@ def test_column_lists(fixture: StoreFixture, table: AnyTable) -> None:
 @with_each("sqlite")
 def test_released_version(fixture: StoreFixture, table: AnyTable) -> None:
     """this server sends the entries in the log of --old-binary, which follows it as a replica and reads its log"""
-    released = fixture.release(has_stores=True)
+    released = fixture.old_release()
     table.sql("INSERT INTO people VALUES (1, 'Ada', 'London', NULL)")
     maps = map_of(table.fields("people", "id,*,expires"), BEHIND)
     node = cast(StoreNode, fixture.server(maps, "--save", "", *DURABLE, program=released))
@@ -163,8 +163,7 @@ def test_released_version(fixture: StoreFixture, table: AnyTable) -> None:
     replica.await_synced(node)
     node.kill()
     replica.order("REPLICAOF", "NO", "ONE")
-    if replica.info("server")["cobnut_version"] != "0.1.0":  # later releases dead-letter writes at such a promotion
-        replica.await_store(set_aside=1)
-        assert replica.ask("MAP.STORE", "m:*", "RETRY") == 1
+    replica.await_store(set_aside=1)
+    assert replica.ask("MAP.STORE", "m:*", "RETRY") == 1
     replica.await_store(outbox_keys=0, rows_written=1)
     assert table.sql(ROW) == ["Hedy||"]

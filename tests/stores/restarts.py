@@ -2,7 +2,7 @@
 import os
 import shutil
 
-from tests.harness import Client, Server
+from tests.harness import Client
 from tests.harness.fixtures.databases import BAD, Database, OwnStore
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import BEHIND, MAP, MAY_HAPPEN, THROUGH, StoreFixture, StoreNode, in_hours, with_each
@@ -187,19 +187,3 @@ def test_start_without_map(fixture: StoreFixture) -> None:
     check_entries(node, set_aside=103)
     assert node.ask("MAP.STORE", MAP, "RETRY") == 103
     check_arrival(node, store)
-
-
-@long
-def test_old_release(fixture: StoreFixture) -> None:
-    """an --old-binary without stores refuses a log with entries by its format"""
-    program = fixture.release(has_stores=False)
-    store = fixture.own_store()
-    node, client = fixture.serve(store, BEHIND, *DURABLE)
-    with store.away():
-        change(client)
-        node.terminate()
-    old = fixture.add(Server(program, [*DURABLE, "--dir", node.folder], name="old", parent=fixture.folder))
-    assert old.await_exit() != 0 and "start the newer version" in old.log(), old.log()
-    old.kill()
-    node.restart(node.kill).close()
-    node.await_store(outbox_keys=0, rows_written=103)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Any, cast
 
 from tests.harness import WAIT_SECONDS, Relay, Server, until
@@ -106,14 +106,10 @@ class Shop:
         self.await_health(node)
         return node
 
-    def form_group(self, programs: Sequence[str] = (), timeout_ms: int = PATIENT_MS) -> Group:
-        """`programs` are those of the first members."""
+    def form_group(self, timeout_ms: int = PATIENT_MS) -> Group:
         group = Group(self.fixture.binary, self.fixture.folder)
         group.servers, group.endings = self.fixture.servers, self.fixture.endings
-        members = group.prepare(3, flags_of(self.maps), timeout_ms=timeout_ms)
-        for member, program in zip(members, programs):
-            member.program = program
-        for member in members:
+        for member in group.prepare(3, flags_of(self.maps), timeout_ms=timeout_ms):
             member.start()
         self.await_health(group.await_whole())
         return group

@@ -29,15 +29,14 @@ SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=75, sanitizers=SANITIZERS, pac
 
 def main() -> int:
     runner = Runner(SUITE)
-    runner.add_old_binary("a release without stores for old_release, one with stores for released_version, or one "
-                          "from 0.5.0 on for the scenarios of upgrades.py; may be repeated", repeats=True)
+    runner.add_old_binary("an earlier release, for the scenarios that README.md names")
     runner.add_argument("--rounds", type=positive, default=30, help="of random_walk; default: %(default)s")
     runner.add_argument("--trials", type=positive, default=6, help="of each long twin; default: %(default)s")
     runner.add_argument("--takeovers", type=positive, default=20,
                         help="of each long twin with a backlog; default: %(default)s")
     runner.add_argument("--seed", type=int, default=1, help="of the first round or trial; default: %(default)s")
     given = runner.parse()
-    cases = runner.cases(functools.partial(StoreFixture, old_binaries=given.old_binary))
+    cases = runner.cases(functools.partial(StoreFixture, old_binary=given.old_binary))
     seeds = range(given.seed, given.seed + given.trials)
     arguments = dict.fromkeys(SEEDED_TWINS, [seeds]) | dict.fromkeys(BACKLOG_TWINS, [seeds, given.takeovers])
     cases = [case._replace(arguments=arguments.get(case.title, case.arguments)) for case in cases]

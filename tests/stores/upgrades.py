@@ -1,4 +1,4 @@
-"""Outboxes that pass between this server and --old-binary, which is version 0.4.0 or later."""
+"""Outboxes that pass between this server and --old-binary."""
 from typing import cast
 from unittest import SkipTest
 
@@ -31,7 +31,7 @@ INSERT INTO marked VALUES ('{TAG}0', 'own', 0);
 OWN_SQL = ('load "SELECT id, body FROM marked WHERE id = ANY($1) AND gone = 0" '
            'save "INSERT INTO marked VALUES ($1, $2, 0) ON CONFLICT (id) DO UPDATE SET body = excluded.body, gone = 0" '
            'delete "UPDATE marked SET gone = 1 WHERE id = $1"')
-WITH_RELATED_TABLES = ("0.5.0", "0.6.0")  # the releases that order the writes of related tables
+WITH_RELATED_TABLES = ("0.5.0", "0.6.0")  # the first releases that order the writes of related tables
 DELAYED = ["folders", "notes", "marked"]
 
 
@@ -53,7 +53,7 @@ class Application:
             until(f"{node.name} takes writes", lambda: not is_error(node.ask("DEL", f"{name}:{TAG}none")))
             until(f"{node.name} has sent {name}", lambda: not facts(node, f"{name}:*")["outbox-keys"])
 
-    def fill_outbox(self, node: StoreNode, deletes_folder: bool) -> None:
+    def fill_outbox(self, node: StoreNode) -> None:
         self.await_sent(node)
         self.turn += 1
         old, new = f"{TAG}{self.turn - 1}", f"{TAG}{self.turn}"
@@ -67,11 +67,11 @@ class Application:
             HSET notes:{TAG} folder {new} -> 0
             SET marked:{new} own -> OK
             GETDEL marked:{old} -> own
-            {'GETDEL' if deletes_folder else 'EXISTS'} folders:{old} -> *""")
+            GETDEL folders:{old} -> *""")
         assert all(facts(node, f"{name}:*")["outbox-keys"] for name in DELAYED)
         self.table.sql(f"UPDATE notes SET body = 'turn {self.turn}'")
 
-    def check_rows(self, node: StoreNode, deletes_folder: bool) -> None:
+    def check_rows(self, node: StoreNode) -> None:
         self.await_sent(node)
         turn = self.turn
         rows = self.table.sql(
@@ -79,13 +79,12 @@ class Application:
             "SELECT id FROM marked WHERE gone = 0; SELECT sum(gone) FROM marked; SELECT amount FROM stock;"
             f"SELECT count(*) FROM folders WHERE id = '{TAG}{turn - 1}'")
         assert rows == [f"{TAG}{turn}|current|{turn}|turn {turn}", f"{TAG}{turn}", str(turn), str(turn),
-                        str(int(not deletes_folder))], (turn, version(node.program), rows)
+                        "0"], (turn, version(node.program), rows)
 
 
 def released(fixture: StoreFixture, *versions: str) -> str:
-    for program in fixture.old_binaries:
-        if any(each in version(program) for each in versions):
-            return program
+    if any(each in version(fixture.old_release()) for each in versions):
+        return fixture.old_binary
     raise SkipTest(f"it needs version {' or '.join(versions)} as --old-binary")
 
 
@@ -109,51 +108,46 @@ def await_backup(fixture: StoreFixture, master: StoreNode) -> None:
 @with_each("postgres", "mysql")
 def test_half_upgraded(fixture: StoreFixture, table: RemoteTable) -> None:
     """an outbox passes between --old-binary and this server in both directions, by handovers, kills and the log"""
-    old = released(fixture, "0.4.0", *WITH_RELATED_TABLES)
     application = Application(fixture, table)
-    fixture.programs = [old, fixture.binary]
+    fixture.programs = [fixture.old_release(), fixture.binary]
     fixture.flags += ["--backup-count", "1", *QUICK_FAILOVER, *DURABLE]
     master, _, _, backup = cast(list[StoreNode], fixture.form(replicas=1))
     for is_killed in (False, False, True, True):
         await_backup(fixture, master)
-        keeps_order = "0.4.0" not in version(backup.program)  # that may send the delete first
-        application.fill_outbox(master, deletes_folder=keeps_order)
+        application.fill_outbox(master)
         hand_over(fixture, master, backup, is_killed)
         master, backup = backup, master
-        application.check_rows(master, deletes_folder=keeps_order)
+        application.check_rows(master)
 
-    application.fill_outbox(master, deletes_folder=True)
+    application.fill_outbox(master)
     for node in (backup, master):
         fixture.kill(node)
     master.program = fixture.binary
     for node in (master, backup):
         fixture.revive(node)
     fixture.settle()
-    application.check_rows(master if master.is_master() else backup, deletes_folder=True)
+    application.check_rows(master if master.is_master() else backup)
 
 
-def fill_related(chain: Chain, levels: int = 3) -> None:
-    """A dead letter, new rows in so many tables, counters, and deletes that must wait for a move."""
+def fill_related(chain: Chain) -> None:
+    """A dead letter, new rows in three tables, counters, and deletes that must wait for a move."""
     chain.await_health()
     chain.reset()
     chain.write(f"HSET a:2 v {BAD}")
     chain.await_sent(set_aside=1)
     chain.hold()
-    chain.write(";".join(["HINCRBY c:1 n 1", "HINCRBY b:2 n 1", *new_rows(10)[:levels], "HSET c:1 p 2", "DEL a:1",
+    chain.write(";".join(["HINCRBY c:1 n 1", "HINCRBY b:2 n 1", *new_rows(10)[:3], "HSET c:1 p 2", "DEL a:1",
                           "DEL c:2", "HINCRBY b:2 n 2"]))
-    assert chain.total("outbox-keys") == 5 + levels
+    assert chain.total("outbox-keys") == 8
 
 
-def check_related(chain: Chain, levels: int = 3) -> None:
+def check_related(chain: Chain) -> None:
     """It corrects the dead letter."""
     chain.release()
-    if levels < 3:  # version 0.5.0 may set a delete aside for the dead letter while it lacks a catalog
-        until("all writes were tried", lambda: chain.total("outbox-keys") == chain.total("set-aside"))
-        chain.client.call("MAP.STORE", chain.name("c"), "RETRY")
     chain.await_sent(set_aside=1)
     chain.expect("SELECT id, v FROM a", "2|old", "10|new")
     chain.expect("SELECT id, p, n FROM b", "2|2|13", "3|2|10", "10|10|")
-    chain.expect("SELECT id, p, n FROM c", "1|2|11", *["10|10|"] * (levels - 2))
+    chain.expect("SELECT id, p, n FROM c", "1|2|11", "10|10|")
     chain.write("HSET a:2 v good")
     chain.await_sent()
     chain.expect("SELECT v FROM a", "good", "new")
@@ -203,54 +197,3 @@ def test_released_dump(fixture: StoreFixture, table: AnyTable) -> None:
         chain.release()
         until("all writes were tried", lambda: chain.total("outbox-keys") == chain.total("set-aside"))
     check_related(chain)
-
-
-@long
-@with_each("postgres", "mysql")
-def test_half_upgraded_related(fixture: StoreFixture, table: RemoteTable) -> None:
-    """the outboxes of related tables pass between a release and this server in both directions, by two failovers"""
-    fixture.programs = [released(fixture, *WITH_RELATED_TABLES), fixture.binary]
-    chain = Chain(fixture, table, TAG)
-    fixture.flags += ["--backup-count", "1", *QUICK_FAILOVER, *DURABLE]
-    fixture.flags += [word for name, fields in chain.maps().items() for word in ("--map", f"{name} {fields}")]
-    master, _, _, backup = cast(list[StoreNode], fixture.form(replicas=1))
-    await_backup(fixture, master)
-    for turn, is_killed in enumerate((False, False, True, True)):
-        levels = 2 if turn % 2 else 3  # version 0.5.0 may give up on a third
-        chain.use(master)
-        fill_related(chain, levels)
-        hand_over(fixture, master, backup, is_killed)
-        master, backup = backup, master
-        chain.use(master)
-        check_related(chain, levels)
-
-
-@with_each_sql
-def test_released_fence(fixture: StoreFixture, table: AnyTable) -> None:
-    """a release and this server find each other's names taken, and RETRY takes them, in both directions"""
-    chain = Chain(fixture, table)
-    old = serve_released(chain)
-    chain.await_health()
-    new, _ = fixture.serve_maps(chain.maps())
-
-    def await_state(state: str) -> None:
-        until(f"all maps are {state}", lambda: all(chain.store(name)["state"] == state for name in chain.columns))
-
-    for number, (loser, winner) in enumerate([(old, new), (new, old)]):
-        chain.use(loser)
-        chain.hold()
-        chain.write("HSET a:1 v stale; HSET b:1 v stale")
-        chain.use(winner)
-        await_state("fenced")
-        for name in "ab":
-            chain.client.call("MAP.STORE", chain.name(name), "DROP", f"{name}:1")
-        run(chain.client, [("MAP.STORE", chain.name(name), "RETRY") for name in chain.columns])
-        await_state("up")
-        chain.release()
-        chain.write(f"HSET a:1 v won{number}; HSET b:1 v won{number}")
-        chain.await_sent()
-        chain.use(loser)
-        chain.delay("1ms", "a", "b")
-        await_state("fenced")
-        chain.await_sent(set_aside=2)
-        chain.expect("SELECT a.v, b.v FROM a, b WHERE a.id = 1 AND b.id = 1", f"won{number}|won{number}")

@@ -36,7 +36,8 @@ list(APPEND chosen arm64_beside_x86 arm64_replicas arm64_store_program arm64_dif
 
 foreach(page_bytes 16384 65536)
   add_test(NAME base_${page_bytes} COMMAND base_test)
-  add_test(NAME memory_${page_bytes} COMMAND memory_test)
+  # This case reads the resident memory. qemu counts its own tables too, and still reports pages of 4 KB.
+  add_test(NAME memory_${page_bytes} COMMAND memory_test "-tce=a reservation counts before*")
   add_test(NAME files_${page_bytes} COMMAND ${suite} arm64 logs dumps --other ${X86_SERVER})
   set_tests_properties(base_${page_bytes} memory_${page_bytes} files_${page_bytes} PROPERTIES
                        ENVIRONMENT QEMU_PAGESIZE=${page_bytes})

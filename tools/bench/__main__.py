@@ -440,7 +440,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--tier-floor", default="", metavar="PROGRAM",
                         help="a minimal tiered server, as a lower bound in the rows tier_get and tier_set")
     parser.add_argument("--earlier", default="", metavar="FOLDER",
-                        help="has cobnut and cores of another version, to judge hosts_model and hosts_threads;\n"
+                        help="has cobnut and cores of another version, to judge hosts_threads;\n"
                              "the rows eviction, hashes and --trace need only its cobnut")
     parser.add_argument("--host-cores", type=int, default=0, metavar="N",
                         help="gives our one thread the default shards of N cores, in place of 16 shards")

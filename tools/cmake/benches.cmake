@@ -3,9 +3,9 @@
 add_custom_target(bench_clients)
 
 # Clients for hit ratios, for transactions and messages, for BGSAVE under load, for replicas, backups, maps, the log and
-# the tier. cores_model tells what more cores than the machine has would gain. delay_line makes servers distant.
+# the tier. delay_line makes servers distant.
 set(clients read_through exchanges steady_writes replica_lag backed_writes scan_calls log_writes tier_load tier_disk
-    cores_model replay cache_models fixed_rate delay_line)
+    replay cache_models fixed_rate delay_line)
 if(NOT postgres IN_LIST missing_optional)
   list(APPEND clients store_misses)
 endif()

@@ -1,6 +1,6 @@
 # The flags of the compiler and the linker, for each kind of build.
 
-# Debian 12 has no newer cross compiler for arm64 than g++ 12.
+# The cross compiler for arm64 is g++ 15: see tools/arm64/compiler.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
   message(FATAL_ERROR "Cobnut needs g++ 16, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
                       "docs/start/build.md says how to get it. Run `make clean` afterwards.")
@@ -32,6 +32,11 @@ add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Wno-missing-field
 add_compile_options(-fsigned-char -ffp-contract=off)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options(-Wthread-safety -Wno-cpp)  # Debian's doctest includes <ciso646>
+  # clang takes the C++ library of g++, because the system's own may lack much of C++23.
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_directory)
+  add_compile_options(--gcc-install-dir=${gcc_directory})
+  add_link_options(--gcc-install-dir=${gcc_directory} LINKER:-rpath,${gcc_directory})
 else()
   set(FALSE_ALARMS -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds)  # of g++ 12 about std::string at -O3 (GCC bug 105651)
   set(COLLECT_SELDOM --param=ggc-min-heapsize=524288)  # g++ collects no garbage until it has this many kB
@@ -60,6 +65,8 @@ if(SANITIZE)
                         -fno-tree-loop-optimize -fno-ipa-modref -fira-region=one)
     # A long function calls the checks of `address`, and does not inline them. It is checked as before.
     add_compile_options(--param=asan-instrumentation-with-call-threshold=16)
+    # This check keeps frames on a second stack, and searches all of that for each call in a deep recursion.
+    add_compile_options(--param=asan-use-after-return=0)
   endif()
 endif()
 

@@ -6,7 +6,6 @@ set(UNITY OFF)
 # The debug information stays in a .dwo file beside each object, so the linker does not copy gigabytes of it.
 add_compile_options(-gsplit-dwarf -ggnu-pubnames)
 add_compile_options($<$<CXX_COMPILER_ID:Clang>:-fstandalone-debug>)  # without it, gdb cannot print a std::string
-add_compile_options($<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)  # for std::stable_sort() in libstdc++ 12
 
 cobnut_use_fast_linker()
 # Thin archives only name their objects. mold needs no index of their symbols either.

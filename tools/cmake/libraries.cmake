@@ -17,6 +17,17 @@ if(COBNUT_HAS_SPAWN_CLOSEFROM)
   add_compile_definitions(COBNUT_HAS_SPAWN_CLOSEFROM)
 endif()
 
+# A libstdc++ that was configured for glibc before 2.30, such as conda-forge's, measures each timeout of a condition variable
+# on the system clock. If that clock is set back, a sleeping thread wakes so much later. This macro makes the headers use the
+# monotonic clock. All files must agree on it, because the functions are inline.
+block()
+  set(CMAKE_REQUIRED_LIBRARIES Threads::Threads)
+  check_cxx_symbol_exists(pthread_cond_clockwait pthread.h HAS_COND_CLOCKWAIT)
+endblock()
+if(HAS_COND_CLOCKWAIT)
+  add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
+endif()
+
 if(SANITIZE)  # a sanitizer brings its own malloc: jemalloc's calls fall back to it (memory/large.cc)
   add_compile_definitions(COBNUT_NO_JEMALLOC)
 else()
@@ -27,6 +38,7 @@ cobnut_find_header(boost/context/detail/fcontext.hpp)
 cobnut_find_library(md)
 cobnut_find_header(sha1.h)
 cobnut_find_header(xxhash.h)
+cobnut_find_module(openssl 3)
 cobnut_find_module(simdjson 3)
 add_compile_options(${module_simdjson_CFLAGS_OTHER})  # the layout of its classes depends on these
 cobnut_required(base_libraries server_libraries store_libraries)
@@ -36,7 +48,6 @@ cobnut_required(base_libraries server_libraries store_libraries)
 cobnut_find_module(libmicrohttpd)
 cobnut_find_module(libuv)
 cobnut_find_module(libzstd 1.4)
-cobnut_find_module(openssl 3)
 cobnut_find_module(re2)
 cobnut_find_library(lzf)
 cobnut_find_header(lzf.h liblzf)
@@ -99,7 +110,7 @@ set(beside_gcc PATHS ${gcc_directory} ${gcc_directory}/include NO_DEFAULT_PATH N
 find_library(library_backtrace backtrace ${beside_gcc})
 find_path(directory_of_backtrace.h backtrace.h ${beside_gcc})
 if(NOT search_limits)  # This library is in C, so that of the system's own gcc will do.
-  file(GLOB system_gcc_directories /usr/lib/gcc/${CMAKE_LIBRARY_ARCHITECTURE}/*)
+  file(GLOB system_gcc_directories ${CMAKE_SYSROOT}/usr/lib/gcc/${CMAKE_LIBRARY_ARCHITECTURE}/*)
   find_library(library_backtrace backtrace PATHS ${system_gcc_directories} NO_DEFAULT_PATH)
   find_path(directory_of_backtrace.h backtrace.h PATHS ${system_gcc_directories} PATH_SUFFIXES include NO_DEFAULT_PATH)
 endif()

@@ -22,6 +22,7 @@ set(COLD
     "server_state/(lifecycle|user_sources)"
     "script/(library_data|script_replay)"
     "search/(info|schema/c)"
+    "cli/"
     "main/")
 set(WARM
     "archive/"
@@ -34,12 +35,12 @@ set(WARM
     "config/"
     "io/(child_|connect|descriptor_budget|sockets)"
     "metrics/(latency_monitor|map_metrics|metric_table|prometheus|replication_metrics|tier_metrics)"
-    "peer/(blocking_link|connecting)"
+    "peer/(blocking_link|connecting|login)"
     "persist/snapshot/(aof_|dump_saver|staged_dump|warm_)"
     "persist/aof/compactor/(compactor|file_choice|kept_files|log_verify|unlogged_maps)"
     "persist/aof/(files/(log_files|off_mark)|aof_manager|writer/log_writer_)"
     "server_state/(cluster_cursor|compression|maps|memory_curves|replica_set_records|side_data|slot_migrations)"
-    "server_state/(stores|users)"
+    "server_state/(store|users)"
     "replication/(failover_command|listed_peer|master/replica|replicator)"
     "replication/replica/(incoming_snapshot|master_link|snapshot_loader)"
     "store/")

@@ -14,6 +14,12 @@ TOKENS = re.compile(
     r"|(?<![0-9a-fA-F])'(?:\\.|[^'\\\n])+'", re.DOTALL)
 
 
+def library_flag() -> str:
+    """Makes clang use the C++ library of g++, because the system's own may lack much of C++23."""
+    libgcc = subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True)
+    return f"--gcc-install-dir={os.path.dirname(libgcc)}"
+
+
 def ours(*patterns):
     """Tracked and new files below ROOT that match the git patterns, sorted."""
     run = subprocess.run(["git", "ls-files", "-co", "--exclude-standard", "--"] + list(patterns),

@@ -18,10 +18,10 @@ import files
 STAMPS = os.path.join(files.CACHE, "headers")
 COMPILER = "clang++-22"
 FLAGS = ("-std=c++23 -Wall -Wextra -Werror -Wno-unused-const-variable -Wno-missing-field-initializers "
-         "-Wno-deprecated-declarations "  # of std::stable_sort() in libstdc++ 12
          "-Wno-cpp "  # Debian's doctest includes <ciso646>
          "-fno-exceptions -fno-rtti -DDOCTEST_CONFIG_NO_EXCEPTIONS_BUT_WITH_ALL_ASSERTS -Isrc -I. "
          '-DCOBNUT_SOURCES="."').split()
+FLAGS.append(files.library_flag())
 FLAGS += [flag.replace("-I", "-isystem", 1) for flag in  # the libraries that our headers include by bare names
           subprocess.check_output("pkg-config --cflags-only-I lua5.1 libpq libmariadb".split(), text=True).split()]
 # The largest come first.

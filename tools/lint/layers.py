@@ -27,6 +27,7 @@ LAYERS = [
     ["script", "search_service", "archive"],
     ["commands"],
     ["net", "http", "sentinel"],
+    ["cli"],
     ["main"],
 ]
 LEVEL = {folder: level for level, folders in enumerate(LAYERS) for folder in folders}
@@ -35,7 +36,7 @@ LEVEL = {folder: level for level, folders in enumerate(LAYERS) for folder in fol
 TESTS = r"src/.*_(test|fuzz)\.cc|src/.*/testing/.*|tests/.*"
 LIBRARIES = [
     (r"uv\.h|uv/.*", r"src/io/.*", "only src/io wraps libuv"),
-    (r"openssl/.*", r"src/io/tls\.cc", "only src/io/tls.cc knows OpenSSL"),
+    (r"openssl/.*", r"src/(io/tls|base/hmac)\.cc", "only io/tls.cc and base/hmac.cc know OpenSSL"),
     (r"backtrace\.h", r"src/main/stack_trace\.cc", "only main/stack_trace.cc knows libbacktrace"),
     (r"microhttpd\.h", r"src/http/http_port\.cc", "only http/http_port.cc knows libmicrohttpd"),
     (r"hiredis/.*|hiredis\.h", r"tests/.*", "hiredis is for tests only"),

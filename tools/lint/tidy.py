@@ -26,8 +26,8 @@ import groups
 STAMPS = os.path.join(files.CACHE, "tidy")
 JOINED = os.path.join(files.ROOT, ".cache", "tidy")  # below .clang-tidy, which holds for these files too
 WARNINGS = ["-Wthread-safety", "-Wreserved-identifier", "-Wreserved-macro-identifier", "-Wno-unknown-warning-option",
-            "-Wno-cpp",  # Debian's doctest includes <ciso646>
-            "-Wno-deprecated-declarations"]  # of std::stable_sort() in libstdc++ 12; g++ warns of ours
+            "-Wno-cpp"]  # Debian's doctest includes <ciso646>
+LIBRARY = files.library_flag()
 FALSE_IN_GROUPS = ("-Wno-shadow", "-Wno-unused-private-field")  # Entry reads some fields by their offset
 # The flags that say what the code means. clang can't read g++'s precompiled headers.
 MEANING = re.compile(r"-[DIU].*|-isystem.*|-std=.*|-W(?!invalid-pch|no-shadow).*|-f(no-)?(exceptions|rtti)")
@@ -59,7 +59,7 @@ def is_test(path: str) -> bool:
 def tidy(path: str, flags: Flags, of_test: bool) -> str | None:
     """None when the file passes, else what there is to say."""
     checks = "-performance-*" if of_test else ""  # a test need not be fast
-    run = subprocess.run(["clang-tidy-22", "--quiet", f"--checks={checks}", path, "--", *flags, *WARNINGS],
+    run = subprocess.run(["clang-tidy-22", "--quiet", f"--checks={checks}", path, "--", LIBRARY, *flags, *WARNINGS],
                          cwd=files.ROOT, capture_output=True, check=False, text=True)
     if run.returncode == 0:
         return None

@@ -1,7 +1,6 @@
 #include "archive/format/manifest_text.h"
 
-#include <algorithm>
-
+#include "base/format.h"
 #include "base/text.h"
 #include "persist/aof/files/log_format.h"
 
@@ -10,12 +9,10 @@ namespace {
 
 constexpr size_t kShownNameBytesMax = 200;
 
-std::string sum_line(Bytes lines) { return "sum " + std::to_string(aof::sum_of(lines)) + "\n"; }
+std::string sum_line(Bytes lines) { return formatted("sum {}\n", aof::sum_of(lines)); }
 
 ManifestLine take_line(Bytes& text) {
-  const Bytes raw = text.substr(0, text.find('\n'));
-  text.remove_prefix(std::min(raw.size() + 1, text.size()));
-  const auto words = split_quoted(raw);
+  const auto words = split_quoted(take_until(text, '\n'));
   ManifestLine line(words.value_or(std::vector<std::string>()));
   line.require(words.has_value());
   return line;
@@ -37,16 +34,15 @@ Status read_manifest(const std::string& name, Bytes text,
   if (!take_line(lines).read("cobnut-archive", format, own_name))
     return damaged(name, "it is no manifest");
   if (format > kArchiveFormat) {
-    return Error{"the object " + name + " has archive format " + std::to_string(format) +
-                 ": use a newer version of Cobnut"};
+    return Error{formatted("the object {} has archive format {}: use a newer version of Cobnut",
+                           name, format)};
   }
   if (own_name != name)
     return damaged(name, "it has the content of " + printable(own_name, kShownNameBytesMax));
   for (size_t number = 2; !lines.empty(); number++) {
     ManifestLine line = take_line(lines);
     visit(line);
-    if (line.is_malformed())
-      return damaged(name, "line " + std::to_string(number) + " is malformed");
+    if (line.is_malformed()) return damaged(name, formatted("line {} is malformed", number));
   }
   return Ok{};
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "archive/format/times.h"
+#include "base/format.h"
 #include "base/random.h"
 
 namespace cobnut::archive {
@@ -11,7 +12,6 @@ namespace {
 
 constexpr size_t kStampBytes = 20, kRandomDigits = 8;
 constexpr size_t kHistoryNameBytes = kStampBytes + 1 + kRandomDigits;
-constexpr size_t kPieceDigits = 9;  // Leading zeros make a listing sort the pieces by number.
 
 bool is_hex(Bytes text) { return text.find_first_not_of("0123456789abcdef") == Bytes::npos; }
 
@@ -67,7 +67,7 @@ bool is_shard_id(Bytes text) { return text.size() == 40 && is_hex(text); }
 std::string shard_prefix(const std::string& id) { return id.empty() ? "" : "shard-" + id + "/"; }
 
 std::string VersionId::name() const {
-  return kHistoriesPrefix + history + "." + std::to_string(number);
+  return formatted("{}{}.{}", kHistoriesPrefix, history, number);
 }
 
 std::optional<VersionId> VersionId::parse(Bytes name) {
@@ -76,7 +76,7 @@ std::optional<VersionId> VersionId::parse(Bytes name) {
 }
 
 std::string BaseId::name() const {
-  return kBasesPrefix + history + "." + std::to_string(number) + "." + std::to_string(time_ms);
+  return formatted("{}{}.{}.{}", kBasesPrefix, history, number, time_ms);
 }
 
 std::optional<BaseId> BaseId::parse(Bytes name) {
@@ -84,11 +84,10 @@ std::optional<BaseId> BaseId::parse(Bytes name) {
   return parts.if_named(BaseId{parts.history, parts.next_count(), parts.next_number()}, name);
 }
 
+// Leading zeros make a listing sort the pieces by number.
 std::string PieceId::name() const {
-  const std::string digits = std::to_string(number);
-  return kDataPrefix + series.history +
-         (series.kind == Series::Kind::kBase ? "/base-" : "/stream-") +
-         std::string(kPieceDigits - std::min(digits.size(), kPieceDigits), '0') + digits + ".zst";
+  const Bytes kind = series.kind == Series::Kind::kBase ? "base" : "stream";
+  return formatted("{}{}/{}-{:09}.zst", kDataPrefix, series.history, kind, number);
 }
 
 std::optional<PieceId> PieceId::parse(Bytes name) {

@@ -1,8 +1,9 @@
 #include "archive/format/objects.h"
 
-#include <cstdio>
+#include <cstdlib>
 
 #include "archive/format/manifest_text.h"
+#include "base/format.h"
 #include "compression/zstd_frames.h"
 
 namespace cobnut::archive {
@@ -26,12 +27,9 @@ void read_flush(ManifestLine& line, std::vector<Flush>& flushes) {
   Flush flush;
   aof::LogOffset& record = flush.record;
   uint16_t db = 0;
-  if (line.read("flushall", flush.time_ms, record.file, record.byte, flush.base)) {
+  if (line.read("flushdb", flush.time_ms, record.file, record.byte, flush.base, db)) flush.db = db;
+  if (flush.db || line.read("flushall", flush.time_ms, record.file, record.byte, flush.base))
     flushes.push_back(flush);
-  } else if (line.read("flushdb", flush.time_ms, record.file, record.byte, flush.base, db)) {
-    flush.db = db;
-    flushes.push_back(flush);
-  }
 }
 
 void read_slot_change(ManifestLine& line, std::vector<SlotChange>& changes) {
@@ -134,6 +132,19 @@ Result<Base> decode_base(const std::string& name, Bytes object) {
 
 // ---- histories
 
+SlotSet slots_in(const std::string& text) {
+  SlotSet slots;
+  const char* at = text.c_str();
+  while (*at != '\0') {
+    char* end = nullptr;
+    const size_t first = strtoul(at, &end, 10);
+    const size_t last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
+    for (size_t slot = first; slot <= last && slot < kSlots; slot++) slots.set(slot);
+    at = *end == '\0' ? end : end + 1;
+  }
+  return slots;
+}
+
 std::string History::slots_at(int64_t time_ms) const {
   std::string slots = slot_changes.empty() ? "" : slot_changes.front().slots;
   for (const SlotChange& change : slot_changes) {
@@ -145,9 +156,7 @@ std::string History::slots_at(int64_t time_ms) const {
 std::string History::point_before(const Flush& flush) const {
   const std::string place =
       name + aof::file_name(flush.record.file) + std::to_string(flush.record.byte);
-  char digits[9];
-  snprintf(digits, sizeof digits, "%08x", aof::sum_of(place));
-  return std::string(kBeforeFlush) + digits;
+  return formatted("{}{:08x}", kBeforeFlush, aof::sum_of(place));
 }
 
 std::string encode_history(const VersionId& id, const History& history) {

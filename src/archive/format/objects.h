@@ -3,6 +3,7 @@
 // object.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -11,6 +12,7 @@
 
 #include "archive/format/names.h"
 #include "base/bytes.h"
+#include "base/hash.h"
 #include "base/result.h"
 #include "persist/aof/writer/log_tail.h"
 
@@ -76,6 +78,9 @@ struct Flush {
   aof::LogOffset record;       // Its command, transaction or script begins here.
   uint64_t base = 0;           // The last base before it has this number.
 };
+
+using SlotSet = std::bitset<kSlots>;
+SlotSet slots_in(const std::string& text);  // It reads the form of SlotChange::slots.
 
 // From this time on, the master of a shard owned these slots.
 struct SlotChange {

@@ -1,10 +1,11 @@
 #include "archive/format/times.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <ctime>
 #include <tuple>
 
+#include "base/calendar.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
 #include "base/text.h"
@@ -100,13 +101,7 @@ std::optional<int64_t> last_time_of_day(Bytes text, int64_t now_ms) {
 }  // namespace
 
 std::string utc_text(int64_t ms) {
-  const time_t seconds = ms / 1000;
-  tm parts{};
-  gmtime_r(&seconds, &parts);
-  char text[64];
-  const size_t size = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-  snprintf(text + size, sizeof text - size, ".%03dZ", static_cast<int>(ms % 1000));
-  return text;
+  return formatted("{}.{:03}Z", format_utc(ms / 1000, "%Y-%m-%dT%H:%M:%S"), ms % 1000);
 }
 
 std::optional<int64_t> parse_time(Bytes text) {

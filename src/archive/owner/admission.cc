@@ -3,24 +3,29 @@
 #include <algorithm>
 #include <set>
 
+#include "base/backoff.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "base/text.h"
 #include "server_state/cluster.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut::archive {
 namespace {
 
-constexpr int64_t kUnsureMostMs = 3000;  // Writers of stores may wait so long for the first look.
+// After a start, writes to databases wait at most this long while the archive's owner is unknown.
+constexpr int64_t kUnsureMostMs = 3000;
 
-// The directory of a new archive does not exist until something is written there.
+// Checks whether another server writes to the archive. A new archive cannot be read, because its
+// directory does not exist yet. So after a failure, this writes a probe object and checks again.
 Result<OwnerWatch::Verdict> look_or_create(OwnerWatch& watch, Bucket& whole) {
   Result<OwnerWatch::Verdict> verdict = watch.look(monotonic_clock_ms());
   if (verdict.ok()) return verdict;
   const std::string name = kChecksPrefix + random_hex(16);
   RETURN_IF_ERROR(whole.put(name, name));
-  static_cast<void>(whole.remove(name));  // A bucket with a retention lock keeps it.
+  // A failure is ignored, because a bucket with a retention lock refuses deletes.
+  static_cast<void>(whole.remove(name));
   return watch.look(monotonic_clock_ms());
 }
 
@@ -42,7 +47,9 @@ void Admission::start(bool is_snapshot) {
 void Admission::tick() {
   if (server_.replication.is_replica.load()) {
     was_replica_.store(true);
-    if (is_unsure_.load() && follows_master(server_)) {  // The master's data say what they are.
+    // A full sync has replaced the data that this replica loaded at startup. So it no longer
+    // matters whether those came from a backup.
+    if (is_unsure_.load() && follows_master(server_)) {
       is_snapshot_.store(false);
       is_unsure_.store(false);
     }
@@ -55,12 +62,14 @@ void Admission::tick() {
   if (now_ms >= unsure_until_ms_) is_unsure_.store(false);
   if (!is_copy()) return;
   const std::optional<Origin> origin = standing_.origin();
-  // A copy that has found a name taken shares the owner's stores. It must not find that name free
-  // after its own restart.
+  // This server is a clone, and another server holds the writer lock in a backing database. Record
+  // that the clone must not write to its databases, or it could get that lock after a restart.
   if (!origin && is_locked_out(server_)) standing_.set_origin(Origin::of_copy(url_));
   if (!was_admitted_.load()) return;
-  // The owner may have taken its data back from a restored copy, as that one's replica. Otherwise
-  // an operator has sent ARCHIVE AS COPY.
+  // This server has been uploading to the archive, but its dataset now says that it is a clone.
+  // Normally ARCHIVE AS COPY has caused that, and the uploads must stop. The exception is a server
+  // that has replicated from a clone of this very archive, and has inherited the clone's metadata.
+  // That server clears the clone mark and remains the archive's owner.
   const bool has_taken_back =
       was_replica_.load() && !server_.cluster.has_bus() && origin && origin->url() == url_;
   if (!has_taken_back) return was_admitted_.store(false);
@@ -81,7 +90,8 @@ std::string Admission::obstacle() const {
   return obstacle_;
 }
 
-// An elected master is an owner. Only a promotion by hand may leave the old master leading.
+// A master that a cluster has elected counts as the archive's owner. One that was promoted by hand
+// does not, because its old master may still be running and writing to the archive.
 Role Admission::role() const {
   const Role kept = standing_.role_at(url_);
   if (kept != Role::kOwner) return kept;
@@ -110,14 +120,16 @@ Result<bool> Admission::await(LiveHistory& live, Bucket& whole, Health& health,
   return is_admitted;
 }
 
-// A shutdown leaves time for the first base, but not for a wait for another server.
+// Polls the archive until its current owner is gone (returns true) or proves to be alive (false).
+// Also returns false if this server has no more changes to archive, as after a demotion. During a
+// shutdown, failed bucket requests are still retried, so that the last data get uploaded. But a
+// shutdown does not wait for the owner to go away.
 Result<bool> Admission::watch_owner(LiveHistory& live, Bucket& whole, Health& health,
                                     const Uploader::Pause& pause) {
   using enum OwnerWatch::Verdict;
-  constexpr int64_t kRetryLeastMs = 100, kRetryMostMs = 2000;
   OwnerWatch watch(whole, live.shard(), role(), live.ancestors());
   if (!live.shard().empty()) watch.heed_other_clusters(shards_of_cluster(server_), live.slots());
-  for (int64_t retry_ms = kRetryLeastMs;;) {
+  for (Backoff retry_ms(200, 2000);;) {
     if (const Role now = role(); now == Role::kSuccessor || now == Role::kCopy) {
       live.note_takeover();
       return now == Role::kSuccessor;
@@ -140,12 +152,14 @@ Result<bool> Admission::watch_owner(LiveHistory& live, Bucket& whole, Health& he
     is_unsure_.store(false);
     const EndReason end = live.update().end_reason;
     if (end != EndReason::kOpen && (end != EndReason::kStopped || verdict.ok())) return false;
-    retry_ms = verdict.ok() ? kRetryLeastMs : std::min(2 * retry_ms, kRetryMostMs);
-    RETURN_IF_ERROR(pause(verdict.ok() ? watch.pause_ms() : retry_ms));
+    if (verdict.ok()) retry_ms.reset();
+    RETURN_IF_ERROR(pause(verdict.ok() ? watch.pause_ms() : retry_ms.grow()));
   }
 }
 
-// The original of a restored shard may write to another shard's archive by now.
+// Returns true if this server was restored from this archive, and the original may still be alive.
+// Missing heartbeats here do not prove the original dead, because it may now belong to another
+// shard and write to that shard's archive. OriginWatch decides whether the original is gone.
 bool Admission::awaits_origin() const {
   const std::optional<Origin> origin = standing_.origin();
   return origin && origin->url() == url_;
@@ -158,12 +172,14 @@ void Admission::begin_wait(const OwnerWatch& watch) {
   const std::string text = "the server " + printable(watch.owner()) +
                            " may still write to this archive. This one sends nothing until that "
                            "is gone, or until ARCHIVE AS SUCCESSOR";
-  log::warning("archive", "%s", text.c_str());
+  log::warning("archive", "{}", text);
   const MutexLock lock(mutex_);
   obstacle_ = text;
 }
 
-// An owner that still holds a name in a store may have lost only the bucket.
+// Records that this server takes the archive over. The old owner may be alive and merely cut off
+// from the bucket. So this server keeps polling for the old owner's heartbeats until it holds the
+// writer lock in each backing database.
 void Admission::take_over(LiveHistory& live) {
   live.note_takeover();
   if (!waits_as_guest_.load() || !server_.stores.lacks_a_name()) return;
@@ -175,9 +191,9 @@ void Admission::take_over(LiveHistory& live) {
 
 void Admission::become_copy(const OwnerWatch& watch) {
   log::warning("archive",
-               "the server %s owns this archive, and is alive. So this one is a copy, and archives "
+               "the server {} owns this archive, and is alive. So this one is a copy, and archives "
                "nothing. Give it another archive-url, or send ARCHIVE AS SUCCESSOR",
-               printable(watch.owner()).c_str());
+               printable(watch.owner()));
   standing_.set_role(Role::kCopy, url_);
 }
 

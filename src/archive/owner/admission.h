@@ -1,5 +1,6 @@
-// Admission decides whether this master may send a history to archive-url (L10). It keeps what this
-// process has seen of the server's past. What a restart must know goes into the Standing.
+// Admission decides whether this master may upload its AOF stream to the archive at archive-url.
+// Only one server, the archive's owner, may upload. Another server must first see that the owner is
+// gone (L10). The class Standing stores the decision across restarts.
 #pragma once
 
 #include <atomic>
@@ -19,7 +20,7 @@ class Admission {
       : server_(server), standing_(standing), url_(std::move(url)) {}
 
   // -- main thread
-  // `is_snapshot` says that the data are from a backup or a restore. REQUIRES: they are loaded.
+  // Call it after the dataset is loaded. `is_snapshot` says that it came from a backup or restore.
   void start(bool is_snapshot);
   void tick();
 
@@ -27,11 +28,13 @@ class Admission {
   void note_demotion() { was_replica_.store(true); }
   bool is_copy() const { return standing_.role_at(url_) == Role::kCopy; }
   StoreRights store_rights() const;
-  std::string obstacle() const;  // Returns whom this master waits for, as a sentence, or nothing.
+  // Returns a message that names the archive's owner while this master waits for it, or else "".
+  std::string obstacle() const;
 
   // -- the archive's thread
-  // Waits until the history may be sent. It returns false if the history ends before that, or if
-  // this server is a copy. Meanwhile the history's files stay on the disk.
+  // Waits until this master may upload its AOF stream (`live`) to the archive, and returns true.
+  // The AOF files stay on disk meanwhile. Returns false if the stream ends first, or if the archive
+  // belongs to another server.
   Result<bool> await(LiveHistory& live, Bucket& whole, Health& health,
                      const Uploader::Pause& pause);
 
@@ -48,12 +51,14 @@ class Admission {
   Standing& standing_;
   const std::string url_;
   std::atomic<bool> is_snapshot_{false};
-  std::atomic<bool> was_replica_{false};  // since it was last admitted
+  // whether this server has been a replica since await() last allowed it to upload
+  std::atomic<bool> was_replica_{false};
   std::atomic<bool> was_admitted_{false};
-  // The data have never passed through an archive, and no look has told yet whose this one is.
+  // True while the archive's owner is unknown. start() sets it if the data came from a backup or
+  // were never archived. It is cleared once the bucket is read, or after a timeout.
   std::atomic<bool> is_unsure_{false};
   std::atomic<bool> waits_as_guest_{false};
-  int64_t unsure_until_ms_ = 0;  // monotonic
+  int64_t unsure_until_ms_ = 0;  // the monotonic time at which is_unsure_ times out
 
   mutable Mutex mutex_;
   std::string obstacle_ GUARDED_BY(mutex_);

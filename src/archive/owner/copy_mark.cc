@@ -28,7 +28,8 @@ std::string text_of_reading_copy(const std::string& url) {
 
 std::string text_of_unarchived_copy(const std::string& url) { return text_of_copy(url, ""); }
 
-// It does not sync, because the main thread must not wait for the disk, and a start writes it anew.
+// The file log/copy is written without fsync, because the main thread must not wait for the disk.
+// Losing it in a crash is harmless, since each start writes it anew.
 bool write_copy_mark(const std::string& log_directory, const std::string& text) {
   const std::string path = log_directory + kCopyMark;
   if (text.empty()) return unlink(path.c_str()) == 0 || errno == ENOENT;

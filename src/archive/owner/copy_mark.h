@@ -1,18 +1,20 @@
-// The file log/copy says in one sentence that the data of this AOF are a copy. It only serves
-// --check-config, which reads no data. The records of standing.h decide what a server does, and the
-// server corrects the file by them. Any thread.
+// The file log/copy tells --check-config that this data directory is a clone of another server's.
+// The dataset also records that it is a clone (standing.h), but --check-config does not load the
+// dataset. Any thread may call these functions.
 #pragma once
 
 #include <string>
 
 namespace cobnut::archive {
 
-// These return the sentence for a copy that only reads its stores, and for any other copy.
+// These return the warning that is stored in the file log/copy: "this server archives nothing to
+// `url`". text_of_reading_copy() adds that the server does not write to its databases either.
 std::string text_of_reading_copy(const std::string& url);
 std::string text_of_unarchived_copy(const std::string& url);
 
-// An empty text removes the file. Returns whether it has succeeded.
+// Writes `text` to the file log/copy, or removes it if `text` is empty. Returns true on success.
 bool write_copy_mark(const std::string& log_directory, const std::string& text);
-std::string read_copy_mark(const std::string& log_directory);  // It is empty without the file.
+// Returns the sentence in the file log/copy, or an empty string if that file is missing.
+std::string read_copy_mark(const std::string& log_directory);
 
 }  // namespace cobnut::archive

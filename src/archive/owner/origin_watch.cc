@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut::archive {
 
@@ -28,7 +29,8 @@ Status OriginWatch::start() {
       "archive-origin", [this] { run(); }, ThreadKind::kBackground);
 }
 
-// The histories that the data have begun since the restore are no signs of the original.
+// Polls the archive to learn whether the server whose data were restored here still uploads to it.
+// This server's own uploads since the restore (`own`) are ignored.
 void OriginWatch::run() {
   constexpr int64_t kRetryMs = 3000;
   OwnerWatch watch(*bucket_, origin_.shard, Role::kGuest, {});
@@ -51,14 +53,14 @@ void OriginWatch::run() {
 
 void OriginWatch::tell_wait(const Result<Verdict>& verdict, const std::string& owner) {
   if (verdict.ok() && !std::exchange(has_told_wait_, true)) {
-    log::info("archive", "these data are restored, and their original %s may still be alive",
-              printable(owner).c_str());
+    log::info("archive", "these data are restored, and their original {} may still be alive",
+              printable(owner));
   }
   if (!verdict.ok() && !std::exchange(has_told_failure_, true)) {
     log::warning("archive",
-                 "these data are restored, and %s cannot tell whether their original is alive: "
-                 "%s. Send ARCHIVE AS COPY or ARCHIVE AS SUCCESSOR",
-                 printable(origin_.url()).c_str(), printable(verdict.error()).c_str());
+                 "these data are restored, and {} cannot tell whether their original is alive: {}. "
+                 "Send ARCHIVE AS COPY or ARCHIVE AS SUCCESSOR",
+                 printable(origin_.url()), printable(verdict.error()));
   }
 }
 
@@ -74,9 +76,9 @@ void OriginWatch::succeed(bool has_succeeded) {
 
 void OriginWatch::become_copy(const std::string& owner) {
   log::warning("archive",
-               "the original of these data, %s, is alive. So this server is a copy, and writes to "
+               "the original of these data, {}, is alive. So this server is a copy, and writes to "
                "no store. If it replaces the original, send ARCHIVE AS SUCCESSOR",
-               printable(owner).c_str());
+               printable(owner));
   Origin copy = origin_;
   copy.is_copy = true;
   standing_.set_origin(copy);

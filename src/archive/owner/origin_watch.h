@@ -1,8 +1,9 @@
-// A restored master watches the archive that it came from, whatever its own archive-url is. If the
-// original is alive, the data become a copy, and otherwise its successor (L10).
+// A master that was restored from an archive polls that archive, to learn whether the original
+// server is still running. If the original runs, the restored master is only a copy, and must not
+// write to the backing databases. Otherwise it replaces the original, and may write to them (L10).
 //
-// A silent original may have lost only the bucket. So the watch goes on while the successor lacks a
-// name in a store. If the original returns and still holds that name, the data become a copy.
+// A silent original may merely be cut off from the bucket, and still write to the databases. So the
+// polling goes on until this server holds each database's writer lock, which excludes the original.
 #pragma once
 
 #include <memory>
@@ -15,11 +16,9 @@ namespace cobnut::archive {
 
 class OriginWatch {
  public:
-  // `place` leads to the archive of `origin`.
+  // `origin` names the archive to watch. `place` has the URL and the settings for reaching it.
   OriginWatch(Server& server, Standing& standing, Origin origin, const BucketPlace& place);
   ~OriginWatch();
-  OriginWatch(const OriginWatch&) = delete;
-  OriginWatch& operator=(const OriginWatch&) = delete;
 
   Status start();
 

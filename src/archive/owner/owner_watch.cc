@@ -11,7 +11,8 @@ namespace {
 constexpr int64_t kUsualSignMs = 30'000;
 constexpr int64_t kLooksPerSign = 10;
 
-// A master of 0.6.0 leaves no signs while it is idle.
+// Returns the heartbeat period of the master that uploads `history` (an AOF stream). A manifest
+// written by release 0.6.0 states no period, so the default applies.
 int64_t sign_ms_of(const History& history) {
   return history.sign_ms != 0 ? std::min(history.sign_ms, kUsualSignMs) : kUsualSignMs;
 }
@@ -54,13 +55,15 @@ Result<OwnerWatch::Verdict> OwnerWatch::look(int64_t now_ms, const std::vector<s
   own_ = own;
   looks_++;
   Result<Verdict> verdict = first_versions_ ? later_look(now_ms) : first_look(now_ms);
-  // The owner may have had the same outage, so its silence counts anew.
+  // The bucket is failing, so the owner may be unable to write its heartbeats. Its silence so far
+  // therefore does not count.
   if (!verdict.ok()) silent_ms_ = 0;
   if (verdict.ok()) looked_ms_ = now_ms;
   return verdict;
 }
 
-// The first looks come sooner, since a master that has just stepped down says so within moments.
+// Returns the pause before the next poll of the bucket. The first pauses are short, because after a
+// failover the old master releases the archive within moments, and the new master waits for that.
 int64_t OwnerWatch::pause_ms() const {
   constexpr int64_t kFirstPauseMs = 50;
   return std::min(kFirstPauseMs * looks_, std::max(sign_ms_, kUsualSignMs / 10) / kLooksPerSign);
@@ -81,9 +84,10 @@ Result<OwnerWatch::Verdict> OwnerWatch::first_look(int64_t now_ms) {
   return has_rival(*catalog) ? Verdict::kUnknown : Verdict::kGone;
 }
 
-// A guest that has seen a sign waits for silence even after the owner's last word, since that may
-// be a restart. And a sign proves life only if it comes a whole period after the first look. An
-// earlier one may be from the process that the guest has replaced.
+// Checks whether the archive's owner has written a heartbeat (a new manifest) since the last poll.
+// A heartbeat in the watch's first period does not prove the owner alive, as it may be the last one
+// of a dying process. If the archive is another server's (kGuest), the watch waits for the timeout
+// even after the owner shuts down, because the owner may be restarting.
 Result<OwnerWatch::Verdict> OwnerWatch::later_look(int64_t now_ms) {
   Result<Versions> versions = list_versions();
   RETURN_IF_ERROR(versions);
@@ -91,7 +95,9 @@ Result<OwnerWatch::Verdict> OwnerWatch::later_look(int64_t now_ms) {
   for (const auto& [name, number] : *versions) {
     if (!versions_.contains(name) || number > versions_[name]) advanced.push_back(name);
   }
-  silent_ms_ += std::min(now_ms - looked_ms_, sign_ms_ / 2);  // A look may have hung.
+  // A read of the bucket that hung must not make the owner look dead. So each poll adds at most
+  // half a heartbeat period to the time without a heartbeat.
+  silent_ms_ += std::min(now_ms - looked_ms_, sign_ms_ / 2);
   if (!advanced.empty()) {
     Result<Catalog> catalog = read_catalog();
     RETURN_IF_ERROR(catalog);
@@ -109,7 +115,8 @@ Result<OwnerWatch::Verdict> OwnerWatch::later_look(int64_t now_ms) {
   return silent_ms_ >= History::kSignsMissed * sign_ms_ ? Verdict::kGone : Verdict::kUnknown;
 }
 
-// Returns the catalog of the shard that was heard last, or an empty one.
+// Finds the shard of another cluster that has most recently archived some of this server's hash
+// slots, and watches it from now on. Returns its catalog, which is empty if there is no such shard.
 Result<Catalog> OwnerWatch::turn_to_other_cluster() {
   Result<Catalogs> catalogs = read_catalogs(whole_);
   RETURN_IF_ERROR(catalogs);
@@ -151,8 +158,9 @@ bool OwnerWatch::is_kin(const ListedHistory& history) const {
   });
 }
 
-// A guest watches the histories of its first look, and their descendants. Any other one comes from
-// a second guest, which was only quicker to find the owner gone.
+// Returns true if this archived AOF stream may come from the owner that this server waits for. In
+// another server's archive (kGuest), such a stream existed at the first poll, or continues one that
+// did. Any other stream comes from a third server that also waited to take over the archive.
 bool OwnerWatch::is_watched(const ListedHistory& history) const {
   if (role_ == Role::kPromoted) return is_kin(history);
   const auto was_there = [this](const std::string& name) {
@@ -161,7 +169,9 @@ bool OwnerWatch::is_watched(const ListedHistory& history) const {
   return was_there(history.name) || std::ranges::any_of(history.ancestors, was_there);
 }
 
-// A master that has stepped down has a successor, which a guest must wait for.
+// Returns true if another master may still write to the archive. If a master was demoted, its
+// successor will go on writing. So its stream counts too, unless this server is that successor
+// (kPromoted).
 bool OwnerWatch::has_rival(const Catalog& catalog) {
   bool found = false;
   for (const auto& [name, history] : catalog.histories) {

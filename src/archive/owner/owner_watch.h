@@ -1,6 +1,7 @@
-// OwnerWatch finds out whether another server still writes to an archive (L10). A master's signs of
-// life are new versions of its manifest. The watch only reads the bucket, and compares no clocks of
-// two machines. Owner: one thread.
+// Only one server may write to an archive (L10). OwnerWatch polls the archive to learn whether
+// another server still does. A master that uploads its AOF stream regularly writes a new manifest
+// as a heartbeat. The code calls the stream a "history", and the heartbeat a "sign". The watch only
+// reads, and never compares the clocks of two machines. One thread uses it.
 #pragma once
 
 #include <cstdint>
@@ -12,19 +13,18 @@
 
 #include "archive/catalog.h"
 #include "archive/owner/standing.h"
-#include "archive/slot_set.h"
 
 namespace cobnut::archive {
 
-// Returns the time between two signs of a master. That is 30 s, unless archive-interval is below
-// a second.
+// Returns the time between two heartbeats of a master in the archive: 30 times archive-interval,
+// but at most 30 s.
 int64_t sign_period_ms(int64_t interval_ms);
 
-// Returns a history whose master seems to be alive by this machine's clock, or nullptr. That is
-// good enough for a warning.
+// Returns an archived AOF stream whose master has written recently, or nullptr. The check compares
+// the clocks of two machines, so the result is only a hint.
 const ListedHistory* recent_owner(const Catalog& catalog, int64_t now_ms);
-// Returns the shard whose recent owner has some of these slots, or else `shard`. That one comes
-// first.
+// Returns the id of a cluster shard that has recently archived some of the hash slots in `slots`.
+// If several shards have done so, `shard` is preferred. If there is none, the result is `shard`.
 std::string shard_of_original(const Catalogs& catalogs, const std::string& shard,
                               const std::string& slots, int64_t now_ms);
 
@@ -32,24 +32,29 @@ class OwnerWatch {
  public:
   enum class Verdict : uint8_t { kUnknown, kAlive, kGone };
 
-  // `role` is kOwner, kPromoted or kGuest. `lineage` names the histories of the observer's data.
+  // `role` says what claim this server has to the archive (standing.h). It must be kOwner,
+  // kPromoted or kGuest. `lineage` names the archived AOF streams that this server's data descend
+  // from.
   OwnerWatch(Bucket& whole, std::string shard, Role role, std::vector<std::string> lineage)
       : whole_(whole), shard_(std::move(shard)), role_(role), lineage_(std::move(lineage)) {}
 
-  // A second cluster has other shard ids. So if the observer's shard has no archive yet, the watch
-  // turns to a shard outside of `own_shards` that has some of its `slots`.
+  // Makes the watch detect another cluster that archives to the same bucket. If this server's shard
+  // has no archive yet, the watch polls a foreign shard (not in `own_shards`) that serves some of
+  // the hash slots in `slots`.
   void heed_other_clusters(std::set<std::string> own_shards, const std::string& slots);
 
-  // `now_ms` is monotonic. `own` names histories that the observer itself has begun.
+  // Reads the bucket, and says whether the archive's owner is alive. `now_ms` is a monotonic time.
+  // `own` names this server's own AOF streams in the archive, whose heartbeats are ignored.
   Result<Verdict> look(int64_t now_ms, const std::vector<std::string>& own = {});
-  int64_t pause_ms() const;  // The next look is due after this time.
+  int64_t pause_ms() const;  // Returns how long to wait before the next look().
 
-  // -- REQUIRES: a look has succeeded
-  Role role() const { return role_; }                  // Data from elsewhere make a guest.
-  const std::string& owner() const { return owner_; }  // its host and port
+  // -- Call role() and owner() only after a look() has succeeded.
+  // Returns this server's role. look() changes it to kGuest if the archive holds unrelated data.
+  Role role() const { return role_; }
+  const std::string& owner() const { return owner_; }  // the watched master's host and port
 
  private:
-  using Versions = std::map<std::string, uint64_t>;  // the newest one of each history
+  using Versions = std::map<std::string, uint64_t>;  // newest manifest version by AOF stream
 
   Result<Verdict> first_look(int64_t now_ms);
   Result<Verdict> later_look(int64_t now_ms);
@@ -70,9 +75,9 @@ class OwnerWatch {
   std::optional<Versions> first_versions_;
   Versions versions_;
   std::string owner_;
-  int64_t sign_ms_ = 0;                   // The slowest rival has this period.
-  int64_t began_ms_ = 0, looked_ms_ = 0;  // the first and the last successful look
-  int64_t silent_ms_ = 0;                 // The bucket has answered for so long, without a sign.
+  int64_t sign_ms_ = 0;                   // the longest heartbeat period among the watched masters
+  int64_t began_ms_ = 0, looked_ms_ = 0;  // when look() first and last succeeded
+  int64_t silent_ms_ = 0;  // how long the bucket has been readable without a new heartbeat
   int looks_ = 0;
 };
 

@@ -9,6 +9,7 @@
 #include "executor/locks/shard_guard.h"
 #include "persist/change_feed.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut::archive {
 namespace {
@@ -71,7 +72,9 @@ std::vector<std::string> lineage_of(const Server& server) {
   return names;
 }
 
-// A role for another URL gives no right, because two URLs may name one place.
+// Returns this server's role for the archive at `url`. If the stored role is for another URL, the
+// result is kGuest. The two URLs may name the same archive, so the server must first check for a
+// live owner, as a guest does.
 Role Standing::role_at(const std::string& url) const {
   const std::optional<Origin> from = origin();
   const bool is_restored_there = from && from->url() == url;
@@ -123,7 +126,7 @@ void Standing::post_record(Bytes name, std::string value) {
                 before = std::move(before), role_epoch = server_.replication.role_epoch.load()] {
         const bool is_same_role = !server.replication.is_replica.load() &&
                                   server.replication.role_epoch.load() == role_epoch;
-        if (!is_same_role || server.lifecycle.phase() > Phase::kServing) return;
+        if (!is_same_role || server.lifecycle.phase() == Phase::kLastSave) return;
         if (server.replica_set_records.get(name) != before) return;
         if (feed.stream().readers().empty()) {
           server.replica_set_records.set(nullptr, name, value);

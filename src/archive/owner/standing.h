@@ -1,12 +1,12 @@
-// Standing tells what the data of this server may do to an archive and to their stores. Two replica
-// set records hold that, so restarts, replicas and successors all know it (L10):
+// Standing tells whether this server may write to an archive and to the databases behind its maps.
+// A clone of production, for example, must not write to production's archive (L10). The answer is
+// kept in two metadata records of the dataset, so it survives restarts and reaches replicas:
 //
-//   archive-role    "promoted", "guest", or "copy" or "successor" and a URL. An owner has none.
-//   archive-origin  Restored data have it until they have succeeded their original. So has any
-//                   other copy that must not write to its stores. A successor keeps it, marked as
-//                   silent, until it has its names in those stores.
+//   archive-role    "promoted", "guest", "copy URL" or "successor URL". An owner has no record.
+//   archive-origin  the original server's archive, if this server is a restore or a clone. The
+//                   record is removed once this server has fully replaced the original.
 //
-// Any thread.
+// Any thread may use a Standing.
 #pragma once
 
 #include <cstdint>
@@ -27,18 +27,18 @@ class ChangeFeed;
 namespace cobnut::archive {
 
 enum class Role : uint8_t {
-  kOwner,      // It archives at once, if its data have passed through the archive.
-  kPromoted,   // REPLICAOF NO ONE has made it a master. It waits while its old master leads.
-  kGuest,      // It waits until the owner is gone, and becomes a copy if the owner is alive.
-  kCopy,       // It never archives there.
-  kSuccessor,  // An operator has told it to archive at once.
+  kOwner,      // The archive is this server's own, so it uploads without waiting.
+  kPromoted,   // The server was promoted by hand, and waits while its old master still archives.
+  kGuest,      // Another server owns the archive. This server takes over only if the owner is gone.
+  kCopy,       // The server never writes to this archive.
+  kSuccessor,  // ARCHIVE AS SUCCESSOR has told the server to take the archive over without waiting.
 };
 
-// The archive from which the data were restored.
+// Identifies the archive of the original server from which this server was restored or cloned.
 struct Origin {
-  bool is_copy = false;  // Otherwise it is not known yet whether the original is alive.
-  std::string shard;     // The original writes to the archive of this shard.
-  std::string history;   // The data are from this one. It is empty unless they are restored.
+  bool is_copy = false;  // true if this server is known to be a mere clone, not a replacement
+  std::string shard;     // in a cluster, the id of the shard that the original server belongs to
+  std::string history;   // the archived AOF stream that was restored, or empty without a restore
   BucketPlace place;
 
   static Origin of_copy(const std::string& url) { return {true, "", "", {{"url", url}}}; }
@@ -47,10 +47,10 @@ struct Origin {
   static std::optional<Origin> decode(Bytes text);
 };
 
-// Returns the records with which a restored log ends. `role` is kGuest, kCopy or kSuccessor.
+// Encodes a restored server's `role` (kGuest, kCopy or kSuccessor) and `origin` as AOF records.
 std::string records_of_restore(Role role, Origin origin);
 
-// Returns the histories that the server's data have passed through, the newest first.
+// Returns the archived histories (AOF streams) from which the server's data descend, newest first.
 std::vector<std::string> lineage_of(const Server& server);
 constexpr Bytes kLineageRecord = "archive-history";
 
@@ -60,15 +60,19 @@ class Standing {
 
   Role role_at(const std::string& url) const;
   std::optional<Origin> origin() const;
-  // Returns the server whose signs of life can still make these data a copy. That is an original
-  // whose fate is unknown, or a silent owner that may hold a name in a store.
+  // Returns the archive to poll for heartbeats of the server that this one is replacing. Returns
+  // nullopt if there is no such server, or if it is settled that this one is a mere clone.
   std::optional<Origin> watched() const;
 
-  // These three take effect soon, unless the record or the server's role changes before that.
+  // The three setters below are asynchronous: each updates a metadata record of the dataset soon
+  // after it returns. The update is skipped if the record or the replication role changes first.
   void set_role(Role role, const std::string& url);
   void set_origin(const std::optional<Origin>& origin);
-  void set_silent_owner(const Origin& owner);  // set_origin() replaces it.
-  // Carries out ARCHIVE AS. `url` is empty without archive-url. REQUIRES: all shards are held.
+  // Records the archive's former owner, which has stopped its heartbeats but may still be alive.
+  // watched() then returns `owner`, until set_origin() overwrites the record archive-origin.
+  void set_silent_owner(const Origin& owner);
+  // Implements the command ARCHIVE AS COPY|SUCCESSOR. `url` is the option archive-url, or empty.
+  // REQUIRES: all shard locks are held.
   void decide(Role role, const std::string& url, Effects* effects);
 
  private:
@@ -78,7 +82,8 @@ class Standing {
   aof::ChangeFeed& feed_;
 };
 
-// Returns whether another server is known to hold a name of this one in a store.
+// Returns whether another server is known to hold the writer lock in any of this server's backing
+// stores. That lock lets only one server at a time write to the store.
 bool is_locked_out(const Server& server);
 
 }  // namespace cobnut::archive

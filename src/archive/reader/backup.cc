@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstring>
 #include <filesystem>
 #include <functional>
 #include <vector>
@@ -21,11 +20,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// A place at which a log can end. The frame keeps only its first `bytes`.
+// A place at which a log can end. The frame's header describes only the records that stay.
 struct Cut {
   uint32_t file = 0;
   aof::FileFrame frame;
-  uint64_t bytes = 0;
 };
 
 struct BackupFlush {
@@ -38,20 +36,19 @@ Status for_each_frame(const std::string& log,
                       const std::function<void(uint32_t file, const aof::FileFrame&)>& visit) {
   auto reader = aof::LogReader::open(log, {});
   RETURN_IF_ERROR(reader);
-  for (;;) {
-    auto file = (*reader)->next();
-    RETURN_IF_ERROR(file);
-    if (*file == nullptr) return Ok{};
-    if ((*file)->marks != nullptr) continue;
-    for (const aof::FileFrame& frame : (*file)->frames) visit((*file)->number, frame);
-  }
+  return (*reader)->for_each_file([&](const aof::CheckedFile& file) {
+    if (file.marks != nullptr) return Ok{};
+    for (const aof::FileFrame& frame : file.frames) visit(file.number, frame);
+    return Ok{};
+  });
 }
 
 // The cut keeps the checksum of the records that stay, so it needs none of them later.
 Cut cut_of(uint32_t file, aof::FileFrame frame, uint64_t bytes) {
   frame.header.records_sum = aof::sum_of(frame.records.substr(0, bytes));
+  frame.header.bytes = bytes;
   frame.records = {};
-  return {file, frame, bytes};
+  return {file, frame};
 }
 
 void add_flushes(uint32_t file, const aof::FileFrame& frame, std::vector<BackupFlush>& flushes) {
@@ -105,16 +102,15 @@ Status shorten_file(const std::string& path, const Cut& cut) {
   const Descriptor file(open(path.c_str(), O_RDWR | O_CLOEXEC));
   char bytes[aof::FileHeader::kBytes];
   if (pread(file.get(), bytes, sizeof bytes, 0) != sizeof bytes)
-    return Error{"cannot read " + path + ": " + strerror(errno)};
+    return aof::disk_error("read", path);
   Result<aof::FileHeader> header = aof::decode_file_header({bytes, sizeof bytes});
   RETURN_IF_ERROR(header);
-  aof::FrameHeader frame = cut.frame.header;
-  frame.bytes = cut.bytes;
-  const std::string encoded = cut.bytes == 0 ? "" : encode(frame, header->salt, cut.frame.offset);
+  const aof::FrameHeader& frame = cut.frame.header;
+  const std::string encoded = frame.bytes == 0 ? "" : encode(frame, header->salt, cut.frame.offset);
   const auto offset = static_cast<off_t>(cut.frame.offset);
   if (pwrite(file.get(), encoded.data(), encoded.size(), offset) != std::ssize(encoded) ||
-      ftruncate(file.get(), offset + static_cast<off_t>(encoded.size() + cut.bytes)) != 0)
-    return Error{"cannot write to " + path + ": " + strerror(errno)};
+      ftruncate(file.get(), offset + static_cast<off_t>(encoded.size() + frame.bytes)) != 0)
+    return aof::disk_error("write to", path);
   return Ok{};
 }
 
@@ -123,8 +119,7 @@ Status copy_files(const std::string& backup, const aof::LogDirectory& copy,
   using Kind = aof::FileHeader::Kind;
   for (const Kind kind : {Kind::kKept, Kind::kLog}) {
     std::vector<uint32_t> numbers;
-    if (const int error = aof::numbers_in(backup, &numbers, kind))
-      return Error{"cannot list " + backup + ": " + strerror(error)};
+    RETURN_IF_ERROR(aof::disk_status("list", backup, aof::numbers_in(backup, &numbers, kind)));
     for (const uint32_t number : numbers) {
       if (cut && kind == Kind::kLog && number > cut->file) break;
       const std::string name = "/" + aof::file_name(number, kind);
@@ -135,8 +130,7 @@ Status copy_files(const std::string& backup, const aof::LogDirectory& copy,
       if (error) return Error{"cannot copy " + source + ": " + error.message()};
       if (cut && kind == Kind::kLog && number == cut->file)
         RETURN_IF_ERROR(shorten_file(path, *cut));
-      if (const int failed = sync_file(path))
-        return Error{"cannot sync " + path + ": " + strerror(failed)};
+      RETURN_IF_ERROR(aof::disk_status("sync", path, sync_file(path)));
     }
   }
   return Ok{};

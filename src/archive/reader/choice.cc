@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 
 #include "archive/format/times.h"
-#include "archive/slot_set.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -19,9 +20,8 @@ using Candidates = std::vector<const ListedHistory*>;
 template <typename Fits>
 void prefer(Candidates& candidates, Fits fits) {
   Candidates fitting;
-  for (const ListedHistory* history : candidates) {
-    if (fits(*history)) fitting.push_back(history);
-  }
+  std::ranges::copy_if(candidates, std::back_inserter(fitting),
+                       [&](auto* each) { return fits(*each); });
   if (!fitting.empty()) candidates = fitting;
 }
 
@@ -245,7 +245,7 @@ Result<std::string> choose_shard(const Catalogs& catalogs, const Wish& wish, int
       continue;
     }
     if (parse_uint(wish.shard) == i) return shard.id;
-    text += "\n  --shard " + std::to_string(i) + "  slots " + shard.slots;
+    text += formatted("\n  --shard {}  slots {}", i, shard.slots);
   }
   return Error{text};
 }

@@ -1,21 +1,70 @@
 #include "archive/reader/download.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
+#include <set>
 #include <span>
 #include <vector>
 
+#include "archive/file_scanner.h"
 #include "archive/format/manifest_text.h"
 #include "archive/format/times.h"
 #include "archive/reader/listing.h"
 #include "archive/reader/log_builder.h"
-#include "archive/reader/unfinished_log.h"
 #include "archive/shard_bucket.h"
 #include "base/clock.h"
+#include "persist/aof/files/log_backup.h"
 
 namespace cobnut::archive {
 namespace {
 
 constexpr int64_t kProgressEveryMs = 2000;
+
+using BaseFile = std::pair<aof::FileName, ArchivedFile>;
+
+// A restored file has this salt if it holds just this file of a base. The last file of a base gets
+// a random one, since the stream continues it.
+// It is as secret as the original's salt, and differs from it.
+uint64_t salt_of_whole(const ArchivedFile& file) { return ~file.salt; }
+
+bool is_whole(const aof::LogDirectory& directory, const BaseFile& wanted) {
+  const auto& [name, archived] = wanted;
+  const std::string path = aof::file_name(name.number, name.kind);
+  FileScanner scanner;
+  return scanner.take(openat(directory.descriptor(), path.c_str(), O_RDONLY | O_CLOEXEC), name)
+             .ok() &&
+         scanner.header().salt == salt_of_whole(archived) && scanner.size() == archived.end &&
+         scanner.scan(0, UINT64_MAX).ok();
+}
+
+void remove_except(const aof::LogDirectory& directory, const std::set<aof::FileName>& kept) {
+  for (const aof::FileName name : aof::files_in(directory.path())) {
+    if (!kept.contains(name)) directory.remove(name.number, name.kind);
+  }
+  aof::remove_snapshot_mark(directory.path());
+}
+
+// Deletes all other files, and returns the files that the directory then lacks, in the order in
+// which a restore must write them. The base's newest N.log is always the last of them.
+// REQUIRES: the base has such a file.
+// A restore syncs each file before it creates the next one. So a file is on the disk if the next
+// exists.
+std::vector<BaseFile> keep_whole_files(const aof::LogDirectory& directory, const Base& base) {
+  std::vector<BaseFile> files(base.files.begin(), base.files.end());
+  std::ranges::stable_partition(
+      files, [](auto& file) { return file.first.kind == aof::FileHeader::Kind::kKept; });
+  std::set<aof::FileName> kept;
+  auto lacking = files.begin();
+  for (; lacking + 1 != files.end(); ++lacking) {
+    const aof::FileName next = lacking[1].first;
+    if (!directory.has(next.number, next.kind) || !is_whole(directory, *lacking)) break;
+    kept.insert(lacking->first);
+  }
+  remove_except(directory, kept);
+  files.erase(files.begin(), lacking);
+  return files;
+}
 
 class Download {
  public:
@@ -163,5 +212,7 @@ Downloaded download(const DownloadJob& job) {
     return failure(fetched, Fault::kStream);
   return {running.time_reached(choice)};
 }
+
+void remove_unfinished(const aof::LogDirectory& directory) { remove_except(directory, {}); }
 
 }  // namespace cobnut::archive

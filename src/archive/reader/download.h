@@ -1,5 +1,7 @@
-// download() fetches a base and the stream after it, and builds a log from them. It resumes the
-// base of an earlier attempt in the same directory.
+// download() fetches a base and the stream after it, and builds a log from them.
+//
+// A restore that was killed, or has lost its bucket, leaves its files in log.restoring. The next
+// one keeps those that are whole files of its own base with sound checksums, and so resumes.
 #pragma once
 
 #include <cstdint>
@@ -29,5 +31,8 @@ struct Downloaded {
 };
 
 Downloaded download(const DownloadJob& job);
+
+// Deletes all that a restore has written. The lock file stays, to keep other restores out.
+void remove_unfinished(const aof::LogDirectory& directory);
 
 }  // namespace cobnut::archive

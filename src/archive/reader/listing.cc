@@ -1,7 +1,6 @@
 #include "archive/reader/listing.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <utility>
 
 #include "archive/format/manifest_text.h"
@@ -9,6 +8,7 @@
 #include "archive/reader/choice.h"
 #include "archive/shard_bucket.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace cobnut::archive {
@@ -132,9 +132,7 @@ std::string size_text(uint64_t bytes) {
   double size = static_cast<double>(bytes) / 1000;
   size_t unit = 0;
   for (; size >= 1000 && unit + 1 < std::size(kUnits); unit++) size /= 1000;
-  char text[32];
-  snprintf(text, sizeof text, "%.1f %s", size, kUnits[unit]);
-  return text;
+  return formatted("{:.1f} {}", size, kUnits[unit]);
 }
 
 }  // namespace cobnut::archive

@@ -74,11 +74,11 @@ Status LogBuilder::begin_file(aof::FileName name, Bytes& bytes) {
   header_ = *next;
   salt_ = std::exchange(next_salt_, std::nullopt).value_or(secure_random());
   next->salt = salt_;
+  next->format = aof::kFormat;
   if (stream_) {
     next->from = stream_->from;
     next->marks = stream_->marks;
     next->previous_file_bytes = whole_bytes_;
-    if (next->marks != 0) next->format = std::max(next->format, aof::kSecondFormat);
   }
   file_.reset(openat(directory_.descriptor(), aof::file_name(name.number, name.kind).c_str(),
                      O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kFileMode));

@@ -1,5 +1,7 @@
 #include "archive/writer/health.h"
 
+#include <utility>
+
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -21,8 +23,8 @@ void Health::fail(Source source, const std::string& error) {
   if (now_ms < failure.logs_from_ms) return;
   failure.logs_from_ms = now_ms + kLogFailureEveryMs;
   lock.unlock();
-  log::warning("archive", "%s has failed, and is retried: %s", kWorkOfSource[source],
-               printable(error).c_str());
+  log::warning("archive", "{} has failed, and is retried: {}", kWorkOfSource[source],
+               printable(error));
 }
 
 void Health::recover(Source source) {
@@ -30,7 +32,7 @@ void Health::recover(Source source) {
   const bool had_failed = !failures_[source].error.empty();
   failures_[source] = {};
   lock.unlock();
-  if (had_failed) log::info("archive", "%s no longer fails", kWorkOfSource[source]);
+  if (had_failed) log::info("archive", "{} no longer fails", kWorkOfSource[source]);
 }
 
 void Health::note_damage(const PieceId& id, const std::string& problem) {
@@ -39,8 +41,7 @@ void Health::note_damage(const PieceId& id, const std::string& problem) {
   damaged_.add(PieceRun{id, 1});
   lock.unlock();
   errors++;
-  log::warning("archive", "%s. The points that need it cannot be restored",
-               printable(problem).c_str());
+  log::warning("archive", "{}. The points that need it cannot be restored", printable(problem));
 }
 
 bool Health::has_damage(const ArchivedFile& file) const {
@@ -60,6 +61,38 @@ std::string Health::error() const {
     if (!failure.error.empty()) return failure.error;
   }
   return {};
+}
+
+void Timeline::note_catalog(Catalog catalog) {
+  const MutexLock lock(mutex_);
+  catalog_ = std::move(catalog);
+}
+
+void Timeline::note_manifest(const History& own) {
+  const MutexLock lock(mutex_);
+  own_ = own;
+}
+
+ArchiveTimeline Timeline::read() const {
+  MutexLock lock(mutex_);
+  Catalog catalog = catalog_;
+  if (own_ && own_->newest_base.number != 0) {
+    ListedHistory& own = catalog.histories[own_->name];
+    static_cast<History&>(own) = *own_;
+    own.is_readable = true;
+    own.bases.insert(own.newest_base);
+  }
+  lock.unlock();
+  ArchiveTimeline timeline;
+  for (const auto& [name, history] : catalog.histories) {
+    if (!history.is_restorable()) continue;
+    timeline.spans.push_back({history.oldest_ms(), catalog.end_ms_of(history)});
+    for (const Flush& flush : history.flushes) {
+      if (history.base_before(flush) != nullptr)
+        timeline.flushes.push_back({flush.time_ms, flush.db, history.point_before(flush)});
+    }
+  }
+  return timeline;
 }
 
 }  // namespace cobnut::archive

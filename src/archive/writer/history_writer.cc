@@ -56,15 +56,11 @@ Status HistoryWriter::run() {
 
 Status HistoryWriter::step() {
   ASSERT(phase_ != Phase::kEnded);  // Nothing follows an error, so a history has no holes (L9).
-  Status worked = work_in_phase();
+  Status worked = phase_ == Phase::kStarting  ? await_first_base()
+                  : phase_ == Phase::kOpening ? open_history()
+                                              : run_round();
   if (!worked.ok()) become_ended();
   return worked;
-}
-
-Status HistoryWriter::work_in_phase() {
-  if (phase_ == Phase::kStarting) return await_first_base();
-  if (phase_ == Phase::kOpening) return open_history();
-  return run_round();
 }
 
 Status HistoryWriter::await_first_base() {
@@ -84,9 +80,7 @@ Status HistoryWriter::await_first_base() {
     become_ended();
     return Ok{};
   }
-  RETURN_IF_ERROR(pause_(start_pause_ms_));
-  start_pause_ms_ = std::min(2 * start_pause_ms_, kIdleRoundMs);
-  return Ok{};
+  return pause_(start_pause_ms_.grow());
 }
 
 // The first manifest comes before any listing, because it creates the directory of a new archive.
@@ -118,7 +112,7 @@ Status HistoryWriter::open_history() {
 // Finds the parent, what it lacks, and the files that earlier histories have sent and the bucket
 // still holds. The cause of a gap in this process may lie in the backlog, so none is sent then.
 Result<std::optional<Backlog>> HistoryWriter::inherit() {
-  Result<Catalog> catalog = uploader_.read<Catalog>();
+  Result<Catalog> catalog = uploader_.retry([this] { return Catalog::read(bucket_); });
   RETURN_IF_ERROR(catalog);
   std::optional<Backlog> backlog = find_parent(history_, *catalog, next_base_, tail_);
   const bool is_gap_counted = health_.has_counted_gap.exchange(false);
@@ -127,18 +121,17 @@ Result<std::optional<Backlog>> HistoryWriter::inherit() {
   const bool borrows = backlog && backlog->continues_parent;
   base_.files = load_sent_files(tail_.directory());
   Result<ListedPieces> listed = ListedPieces{};
-  if (borrows || !base_.files.empty()) listed = uploader_.read<ListedPieces>();
+  if (borrows || !base_.files.empty())
+    listed = uploader_.retry([this] { return ListedPieces::read(bucket_); });
   RETURN_IF_ERROR(listed);
   std::erase_if(base_.files, [&](const auto& file) {
-    return listed->all.first_missing(file.second) || health_.has_damage(file.second);
+    return listed->all.first_missing(file.second.runs) || health_.has_damage(file.second);
   });
   if (borrows) {
-    RETURN_IF_ERROR(uploader_.retry([&]() -> Status {
-      auto base = borrow_base(bucket_, *catalog->find(history_.parent), *listed);
-      RETURN_IF_ERROR(base);
-      borrowed_base_ = std::move(*base);
-      return Ok{};
-    }));
+    const ListedHistory& parent = *catalog->find(history_.parent);
+    auto base = uploader_.retry([&] { return borrow_base(bucket_, parent, *listed); });
+    RETURN_IF_ERROR(base);
+    borrowed_base_ = std::move(*base);
     if (!borrowed_base_) backlog.reset();
   }
   report_beginning(*catalog, !backlog && !is_gap_counted);
@@ -160,9 +153,8 @@ void HistoryWriter::report_beginning(const Catalog& catalog, bool leaves_gap) {
   const int64_t from_ms = std::max(parent->until_ms + 1, history_.leaves_ms);
   if (from_ms >= history_.since_ms) return;
   health_.gaps++;
-  log::warning("archive", "the history %s lacks its last changes, so there is a gap from %s to %s",
-               parent->name.c_str(), utc_text(from_ms).c_str(),
-               utc_text(history_.since_ms).c_str());
+  log::warning("archive", "the history {} lacks its last changes, so there is a gap from {} to {}",
+               parent->name, utc_text(from_ms), utc_text(history_.since_ms));
 }
 
 // With a borrowed base, the one that the log has listed is the second. Otherwise the first base has
@@ -250,8 +242,7 @@ Status HistoryWriter::leave_sign(const Progress& progress) {
   const Point& now = progress.acknowledged;
   if (now.end.changed <= published_.end.changed && source_.serves())
     history_.until_ms = std::max(history_.until_ms, now.time.unix_ms);
-  RETURN_IF_ERROR(check_last_manifest());
-  return put_manifest();
+  return put_next_manifest();
 }
 
 // The phases follow each other in the order of their declaration. Only become_ended() skips any.
@@ -381,8 +372,7 @@ Status HistoryWriter::publish(const Point& point) {
   history_.until_ms =
       std::max({history_.until_ms, history_.changed_ms, base_id_.time_ms, point.time.unix_ms});
   published_ = point;
-  RETURN_IF_ERROR(check_last_manifest());
-  RETURN_IF_ERROR(put_manifest());
+  RETURN_IF_ERROR(put_next_manifest());
   save_progress(kSaveSentEveryMs);
   if (phase_ != Phase::kFirstBase) source_.note_archived(published_);
   return Ok{};
@@ -398,18 +388,11 @@ void HistoryWriter::save_progress(int64_t every_ms) {
 
 // Fails if the last manifest is gone. Then somebody has emptied the archive or unmounted its
 // volume, and a new manifest would count pieces that are gone too.
-Status HistoryWriter::check_last_manifest() {
+Status HistoryWriter::put_next_manifest() {
   const std::string name = VersionId{history_.name, version_}.name();
-  bool exists = false;
-  const Status read = uploader_.retry([&]() -> Status {
-    auto object = bucket_.get(name);
-    RETURN_IF_ERROR(object);
-    exists = object->has_value();
-    return Ok{};
-  });
-  RETURN_IF_ERROR(read);
-  if (!exists) return missing(name);
-  return Ok{};
+  auto last = uploader_.retry([&] { return bucket_.get(name); });
+  RETURN_IF_ERROR(last);
+  return last->has_value() ? put_manifest() : missing(name);
 }
 
 // Each manifest gets a new name, because a name never changes its content (L2).
@@ -438,8 +421,7 @@ Status HistoryWriter::put_manifest() {
 Status HistoryWriter::free_sent_files() {
   const bool may_free = history_.end.file > held_file_ && tail_.held_bytes() > 0 && !borrowed_base_;
   if (!may_free || monotonic_clock_ms() - version_ms_ < kFreeFilesEveryMs) return Ok{};
-  RETURN_IF_ERROR(check_last_manifest());
-  return put_manifest();
+  return put_next_manifest();
 }
 
 // ---- bases
@@ -542,8 +524,8 @@ Status HistoryWriter::finish_base() {
   health_.recover(Health::kHistory);
   if (is_first) {
     tail_.forget_break();
-    log::info("archive", "the history %s can be restored: parent=%s", history_.name.c_str(),
-              history_.parent.empty() ? "none" : history_.parent.c_str());
+    log::info("archive", "the history {} can be restored: parent={}", history_.name,
+              history_.parent.empty() ? "none" : history_.parent);
   }
   return Ok{};
 }

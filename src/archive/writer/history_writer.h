@@ -45,6 +45,7 @@
 #include "archive/writer/history_source.h"
 #include "archive/writer/inheritance.h"
 #include "archive/writer/uploader.h"
+#include "base/backoff.h"
 
 namespace cobnut::archive {
 
@@ -93,7 +94,6 @@ class HistoryWriter {
 
  private:
   // -- the history
-  Status work_in_phase();
   Status await_first_base();
   Status open_history();
   Result<std::optional<Backlog>> inherit();
@@ -119,7 +119,7 @@ class HistoryWriter {
   // -- manifests
   bool is_manifest_due(const Point& point) const;
   Status publish(const Point& point);
-  Status check_last_manifest();
+  Status put_next_manifest();
   Status put_manifest();
   Status free_sent_files();
   void save_progress(int64_t every_ms);
@@ -144,13 +144,13 @@ class HistoryWriter {
   Uploader uploader_;
 
   Phase phase_ = Phase::kStarting;
-  History history_;             // The next manifest says this. The stream is sent up to its `end`.
-  uint64_t version_ = 0;        // The last manifest has this number.
-  int64_t version_ms_ = 0;      // It was written at this monotonic time.
-  Point published_;             // The last manifest covers the log up to this point.
-  int64_t start_pause_ms_ = 1;  // The pause in kStarting doubles with each step.
-  int64_t latest_ms_ = 0;       // The clock or a change has shown no later Unix time than this.
-  int64_t saved_ms_ = 0;        // save_sent_files() last ran at this monotonic time.
+  History history_;         // The next manifest says this. The stream is sent up to its `end`.
+  uint64_t version_ = 0;    // The last manifest has this number.
+  int64_t version_ms_ = 0;  // It was written at this monotonic time.
+  Point published_;         // The last manifest covers the log up to this point.
+  Backoff start_pause_ms_{1, 100};  // The pause in kStarting doubles with each step.
+  int64_t latest_ms_ = 0;           // The clock or a change has shown no later Unix time than this.
+  int64_t saved_ms_ = 0;            // save_sent_files() last ran at this monotonic time.
 
   StreamPhase stream_phase_ = StreamPhase::kIdle;
   Upload stream_;

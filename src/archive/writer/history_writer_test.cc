@@ -113,7 +113,7 @@ struct WriterTest {
     CHECK(manifest().is_readable);
     if (!BaseId::parse(name)) return;
     Result<Base> base = decode_base(name, content);
-    for (const auto& [file_name, file] : base->files) CHECK(!pieces->all.first_missing(file));
+    for (const auto& [file_name, file] : base->files) CHECK(!pieces->all.first_missing(file.runs));
   }
 
   ListedHistory manifest() {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/descriptor.h"
 #include "persist/aof/files/log_files.h"
 #include "persist/file_bytes.h"
 
@@ -137,10 +138,9 @@ Result<std::optional<Base>> borrow_base(Bucket& bucket, const ListedHistory& par
 }
 
 void save_sent_files(const std::string& directory, ArchivedFiles files) {
-  const int opened = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (opened < 0) return;
-  replace_file(opened, kSentName, encode_base(kSentName, {.files = std::move(files)}));
-  close(opened);
+  const Descriptor opened(open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!opened.is_open()) return;
+  replace_file(opened.get(), kSentName, encode_base(kSentName, {.files = std::move(files)}));
 }
 
 ArchivedFiles load_sent_files(const std::string& directory) {

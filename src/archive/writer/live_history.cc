@@ -184,8 +184,8 @@ void LiveHistory::note_other_master(const std::string& server) {
   const MutexLock lock(mutex_);
   if (std::exchange(named_master_, server) == server) return;
   log::warning("archive",
-               "the server %s has also written to archive-url, so a restore may ask for --history",
-               printable(server).c_str());
+               "the server {} has also written to archive-url, so a restore may ask for --history",
+               printable(server));
 }
 
 void LiveHistory::note_archived(const Point& point) {

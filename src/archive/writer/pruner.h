@@ -18,8 +18,6 @@ class Pruner {
   Pruner(std::unique_ptr<Bucket> bucket, LiveHistory& live, Health& health, Schedule& schedule)
       : bucket_(std::move(bucket)), live_(live), health_(health), schedule_(schedule) {}
   ~Pruner();
-  Pruner(const Pruner&) = delete;
-  Pruner& operator=(const Pruner&) = delete;
 
   Status start();
   // Fails if the last pass has found that this history's newest point cannot be restored. Any

@@ -87,8 +87,8 @@ struct PruningPass {
   static void log_loss(const ListedHistory& history, std::set<BaseId>::const_iterator oldest) {
     const int64_t before_ms =
         oldest != history.bases.end() ? oldest->time_ms : history.until_ms + 1;
-    log::info("archive", "the points of the history %s before %s have expired, and are deleted",
-              history.name.c_str(), utc_text(before_ms).c_str());
+    log::info("archive", "the points of the history {} before {} have expired, and are deleted",
+              history.name, utc_text(before_ms));
   }
 
   // All versions stay while the newest cannot be read. A bucket with a retention lock refuses to
@@ -180,8 +180,10 @@ Result<Pruned> check_newest_point(Bucket& bucket, const ListedHistory* history,
   Result<Base> base = *object ? decode_base(name, **object) : missing(name);
   if (!base.ok()) return Pruned{base.error()};
   const std::optional<PieceId> lost = pieces.first_missing(*base, *history);
-  Pruned checked{.own_damage = lost ? missing(lost->name()).message : "",
-                 .of_newest_point = pieces_from(*base, *history)};
+  Pruned checked{.own_damage = lost ? missing(lost->name()).message : ""};
+  checked.of_newest_point.add(*base);
+  checked.of_newest_point.add_from(
+      {{history->name, Series::Kind::kStream}, base->next_stream_piece});
   checked.unfinished.add_from({{history->name, Series::Kind::kStream}, history->stream_pieces + 1});
   checked.unfinished.add_from({{history->name, Series::Kind::kBase}, base->next_base_piece});
   return checked;

@@ -9,6 +9,7 @@
 #include "archive/format/manifest_text.h"
 #include "archive/format/times.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 
@@ -20,7 +21,7 @@ using Skip = PruningClock::Skip;
 constexpr char kJumpsPrefix[] = "jumps/";
 
 std::string name_of_jump(const Skip& jump) {
-  return kJumpsPrefix + to_text(jump.from_ms) + "." + to_text(jump.to_ms);
+  return formatted("{}{}.{}", kJumpsPrefix, jump.from_ms, jump.to_ms);
 }
 
 // Only the exact form counts, since the object will be deleted (L7).
@@ -76,11 +77,10 @@ void log_skip(const Skip& skip) {
   const std::string from = utc_text(skip.from_ms), to = utc_text(skip.to_ms);
   constexpr char kEffect[] = "Pruning does not count that time, but ARCHIVE PRUNE does";
   if (skip.is_jump) {
-    log::warning("archive", "the clock has jumped from %s to %s. %s", from.c_str(), to.c_str(),
-                 kEffect);
+    log::warning("archive", "the clock has jumped from {} to {}. {}", from, to, kEffect);
   } else {
-    log::info("archive", "no master has archived from %s to %s, or the clock has jumped. %s",
-              from.c_str(), to.c_str(), kEffect);
+    log::info("archive", "no master has archived from {} to {}, or the clock has jumped. {}", from,
+              to, kEffect);
   }
 }
 

@@ -7,20 +7,6 @@
 
 namespace cobnut::archive {
 
-Status Uploader::retry(const std::function<Status()>& attempt) {
-  constexpr int64_t kLeastMs = 100, kMostMs = 2000;
-  for (int64_t pause_ms = kLeastMs;; pause_ms = std::min(2 * pause_ms, kMostMs)) {
-    const Status tried = attempt();
-    if (tried.ok()) {
-      health_.recover(Health::kTransfer);
-      return Ok{};
-    }
-    RETURN_IF_ERROR(pause_(0));
-    health_.fail(Health::kTransfer, tried.error());
-    RETURN_IF_ERROR(pause_(pause_ms));
-  }
-}
-
 Status Uploader::put(const std::string& name, Bytes content) {
   RETURN_IF_ERROR(retry([&] { return bucket_.put(name, content); }));
   health_.sent_bytes += content.size();

@@ -10,6 +10,7 @@
 #include "archive/bucket.h"
 #include "archive/file_scanner.h"
 #include "archive/writer/health.h"
+#include "base/backoff.h"
 
 namespace cobnut::archive {
 
@@ -30,20 +31,20 @@ class Uploader {
       : bucket_(bucket), health_(health), pause_(std::move(pause)) {}
 
   // Repeats the attempt, with growing pauses, until it succeeds or a pause fails.
-  Status retry(const std::function<Status()>& attempt);
-  Status put(const std::string& name, Bytes content);
-  // Reads a Catalog or ListedPieces from the bucket, and retries until that succeeds.
-  template <typename Listed>
-  Result<Listed> read() {
-    Result<Listed> listed = Listed{};
-    const Status done = retry([&]() -> Status {
-      listed = Listed::read(bucket_);
-      RETURN_IF_ERROR(listed);
-      return Ok{};
-    });
-    RETURN_IF_ERROR(done);
-    return listed;
+  template <typename Attempt>
+  auto retry(const Attempt& attempt) -> decltype(attempt()) {
+    for (Backoff pause_ms(100, 2000);;) {
+      auto tried = attempt();
+      if (tried.ok()) {
+        health_.recover(Health::kTransfer);
+        return tried;
+      }
+      RETURN_IF_ERROR(pause_(0));
+      health_.fail(Health::kTransfer, tried.error());
+      RETURN_IF_ERROR(pause_(pause_ms.grow()));
+    }
   }
+  Status put(const std::string& name, Bytes content);
 
   // Sends the next piece of the scanner's file, and closes the scanner. Returns true if the piece
   // has completed `upload.frames`. Only then are their pieces added to `file`.

@@ -6,8 +6,8 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr Bytes kModuleId("COBNUT\0\1", 8);
-constexpr size_t kNoteBytes = kNodeIdBytes + 5 * sizeof(uint64_t) + 2;
-constexpr size_t kMemberBytes = 13;  // the fields of a member, which version 0.6.0 lacks
+// The size of the fields after `kind`, in the order of the layout in backup_message.h.
+constexpr size_t kNoteBytes = kNodeIdBytes + 5 * sizeof(uint64_t) + 2 + (1 + 4 + 8);
 constexpr uint8_t kCaughtUp = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWantsOut = 16,
                   kLoads = 32, kResigned = 64, kRelay = 128;
 
@@ -15,7 +15,7 @@ constexpr uint8_t kCaughtUp = 1, kGranted = 2, kHeard = 4, kHasBackups = 8, kWan
 
 std::string write_backup_message(const BackupMessage& message) {
   std::string data(kModuleId);
-  put_number(data, kNoteBytes + kMemberBytes, 4);
+  put_number(data, kNoteBytes, 4);
   put_number(data, static_cast<uint8_t>(message.kind), 1);
   data += message.replica_set.bytes();
   const DataVersion& data_version = message.data_version;
@@ -56,12 +56,10 @@ std::optional<BackupMessage> read_backup_message(Bytes data) {
   message.loads = (flags & kLoads) != 0;
   message.has_resigned = (flags & kResigned) != 0;
   message.is_relay = (flags & kRelay) != 0;
-  if (data.size() >= kMemberBytes) {
-    const auto fitness = static_cast<Fitness>(take_number(data, 1));
-    message.fitness = fitness <= Fitness::kLacksDescriptors ? fitness : Fitness::kUnknown;
-    message.priority = static_cast<uint32_t>(take_number(data, 4));
-    message.resigned_term = take_number(data, 8);
-  }
+  const auto fitness = static_cast<Fitness>(take_number(data, 1));
+  message.fitness = fitness <= Fitness::kLacksDescriptors ? fitness : Fitness::kUnknown;
+  message.priority = static_cast<uint32_t>(take_number(data, 4));
+  message.resigned_term = take_number(data, 8);
   if (message.kind > BackupMessage::Kind::kStored || message.role > BackupMessage::Role::kDeposed ||
       !is_node_id(message.replica_set.bytes()))
     return std::nullopt;

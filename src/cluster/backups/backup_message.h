@@ -1,14 +1,14 @@
-// Defines what Cobnut nodes tell each other about backups. It is the data of a MODULE message,
-// which is sent only to Cobnut nodes. Any thread, no state.
+// Defines the bus messages about backups (synchronous replicas). Each is the payload of a MODULE
+// message, which is sent only to Cobnut nodes. Any thread, no state. Fields, row by row:
 //
 //   u64  "COBNUT\0\1", the module        u32  bytes after the kind        u8  kind
 //   40   id of the replica set           u64  epoch        u64  promise
-//   u64  epoch, u64 serial of a roster        u64  offset
+//   u64  epoch and u64 serial of the membership record     u64  offset
 //   u8   role        u8   flags: 1 whole, 2 granted, 4 heard, 8 backups, 16 wants out, 32 loads,
 //                                  64 resigned, 128 relay
-//   u8   fitness     u32  priority
+//   u8   fitness     u32  priority        u64  resigned term
 //
-// Numbers are big endian. A reader ignores further bytes. Version 0.6.0 sends no last line.
+// "whole" is data_version.is_whole. Numbers are big endian. A reader ignores further bytes.
 #pragma once
 
 #include <optional>
@@ -21,54 +21,56 @@ namespace cobnut::cluster {
 
 struct BackupMessage {
   enum class Kind : uint8_t {
-    kStatus,      // Each node sends its status to its replica set again and again.
-    kAskCopy,     // A candidate asks a copy to promise its epoch.
-    kAnswer,      // The copy replies to kAskCopy.
-    kAskWitness,  // A candidate asks a witness to promise its epoch.
-    kAllowance,   // The witness replies to kAskWitness.
-    kTellRoster,  // A master tells a witness the version of its newest roster.
-    kStored,      // The witness replies to kTellRoster.
+    kStatus,      // Each node periodically reports its state to its replica set.
+    kAskCopy,     // A candidate asks a data node to stop following masters of earlier epochs.
+    kAnswer,      // A data node replies to kAskCopy, with the version of its data.
+    kAskWitness,  // A candidate asks a witness (a tie-breaking node) to reject earlier epochs.
+    kAllowance,   // A tie-breaking node grants or refuses a candidate's kAskWitness.
+    kTellRoster,  // A master tells a witness the version of its newest membership record.
+    kStored,      // A tie-breaking node says whether it has stored that version.
   };
   enum class Role : uint8_t {
     kReplica,
-    kPlainMaster,  // The sender is a master without backups.
-    kLeader,       // The sender is a master with backups that may serve.
-    kDeposed,      // The sender is a master with backups that must be elected again.
+    kPlainMaster,  // The sender is a master without synchronous replicas.
+    kLeader,       // The sender is a master that has synchronous replicas and may serve clients.
+    kDeposed,      // The sender is a master that serves nothing until it is re-elected.
   };
 
   Kind kind = Kind::kStatus;
   NodeId replica_set;
-  // This is the candidate's epoch. In a status, it is the epoch of the rosters that the sender
-  // writes as a master, or 0.
+  // In an election message, this is the candidate's epoch. In a status, it is the epoch in which
+  // the sender acts as a master, or 0.
   uint64_t epoch = 0;
-  uint64_t promise = 0;  // The sender has promised this epoch, as a copy or as a witness.
-  // Describes the sender's data. To and from a witness, only its roster version counts.
+  uint64_t promise = 0;  // The sender supports no master that was elected before this epoch.
+  // Says how recent the sender's data are. Messages to or from a witness use only
+  // `data_version.roster`, the version of the membership record.
   DataVersion data_version;
-  Role role = Role::kReplica;  // Only a status sets it.
-  // In a reply, it means yes. In a master's status, it means that the receiver may leave the
-  // replica set.
+  Role role = Role::kReplica;  // This is the sender's role. Only kStatus messages set it.
+  // In a reply, this says whether the request is granted. In a master's kStatus, it means that the
+  // receiving replica has been removed from the in-sync set at its own request, and may leave.
   bool is_granted = false;
-  // In a status, it means that most voters answer this master and it has not resigned, or that this
-  // replica of a failover group has heard its master within the node timeout.
+  // A master sets this flag while most voters answer it, unless it has resigned. A replica in a
+  // failover group sets the flag if it has heard from its master within the node timeout.
   bool is_heard = false;
-  bool has_backups = false;  // In kTellRoster, it means that the roster has backups.
-  // In a replica's status, it asks the master to take the replica off the roster.
+  bool has_backups = false;  // In kTellRoster: the master uses synchronous replicas.
+  // A replica sets this flag to ask its master to remove it from the in-sync set.
   bool wants_out = false;
-  // In a master's answer, it means that the master has promised, but is still loading its data.
+  // A master sets this flag in its answer to a candidate, which then ignores the master's data. The
+  // data are still loading, or come from an AOF that may be out of date (see doubts_own_log()).
   bool loads = false;
-  // In a master's status, it means that the master will never serve in `epoch` again, and that the
-  // others shall elect without it.
+  // A master sets this flag when it has stepped down for good in `epoch`. The replicas then elect a
+  // successor without waiting for the master's answer.
   bool has_resigned = false;
-  bool is_relay = false;  // In a master's status, it means that the master serves no client.
-  // Only the status of a member of a failover group sets these.
+  bool is_relay = false;  // The sender is a master only to hand its data to a successor.
+  // The last three fields are set only in kStatus messages, and only in a failover group.
   Fitness fitness = Fitness::kUnknown;
   uint32_t priority = 0;
-  uint64_t resigned_term = 0;  // The sender's master has told it that it resigns from this epoch.
+  uint64_t resigned_term = 0;  // If the sender's master has resigned, that master's epoch. Else 0.
   bool operator==(const BackupMessage&) const = default;
 };
 
 std::string write_backup_message(const BackupMessage& message);
-// Returns nothing if the data are malformed, or belong to another module.
+// Returns nullopt if the data are malformed, or belong to another module.
 std::optional<BackupMessage> read_backup_message(Bytes data);
 
 }  // namespace cobnut::cluster

@@ -1,4 +1,4 @@
-// A message is refused, or it is the same after it was written and read again.
+// Checks that a message is either refused, or unchanged after it is written and read again.
 
 #include "cluster/backups/backup_message.h"
 #include "cluster/testing/test_fuzzing.h"
@@ -38,10 +38,8 @@ void fuzz(Bytes input) {
   std::string data = write_backup_message(message);
   ASSERT(read_backup_message(data) == message);
   ASSERT(read_backup_message(data + std::string(input)) ==
-         message);                           // a later version may add fields
-  const size_t old_size = data.size() - 13;  // as version 0.6.0 writes it
-  ASSERT(read_backup_message(data.substr(0, old_size))->fitness == Fitness::kUnknown);
-  ASSERT(!read_backup_message(data.substr(0, choices.below(old_size))));
+         message);  // a later version may add fields
+  ASSERT(!read_backup_message(data.substr(0, choices.below(data.size()))));
   for (int edits = 1 + choices.below(3); edits > 0; edits--) choices.damage(data);
   read_twice(data);
 }

@@ -1,5 +1,6 @@
 #include "cluster/backups/backups.h"
 
+#include "base/format.h"
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/backups/witnessing.h"
@@ -7,11 +8,13 @@
 namespace cobnut::cluster {
 namespace {
 
-// Replication and the disk report with the ticks. The pauses grow with the time that a step takes.
+// The cluster bus polls replication and the disk on a timer. Each step of an election or membership
+// change shortens the interval to kFastTickMsMin. After that, the interval is the time since the
+// step divided by kFastTicks, until it is back at its normal length.
 constexpr int64_t kFastTickMsMin = 2, kFastTicks = 4;
 
-// A node that has left a replica set has none of its data. The roster of a candidate may still name
-// it.
+// A node that has left a replica set has none of that set's data. A candidate may still list the
+// node as a member and wait for it, so the node answers that it has no data.
 void answer_former_replica_set(BusContext& bus, const NodeId& candidate,
                                const BackupMessage& request) {
   if (!bus.settings.keeps(Safeguard::kReleaseBeforeJoining)) return;
@@ -30,7 +33,8 @@ bool has_all_backups(const BusContext& bus) {
                              [&](const CopyList& list) { return list.backups() >= wanted; });
 }
 
-// A new replica can have the data of its master before it has heard from it on the bus.
+// Returns true if the data replicated to this node show that its master uses synchronous replicas.
+// A new replica may have those data before any bus message from its master.
 bool has_replicated_roster(const BusContext& bus) {
   const Node* const master = bus.myself().master;
   return master != nullptr && master->make != Node::Make::kOther && bus.copy.roster != nullptr &&
@@ -45,7 +49,8 @@ uint64_t count_other_backup_counts(const BusContext& bus) {
 
 }  // namespace
 
-// The trust in nodes.conf is about the log that a snapshot has replaced.
+// `trust` comes from nodes.conf, and says whether the AOF has all acknowledged writes. It is reset
+// if the node has loaded a snapshot instead of that AOF.
 void Backups::start(BusContext& bus, bool is_snapshot) {
   if (is_snapshot) bus.copy.trust = bus.copy.trust_after_crash = Trust::kNone;
   was_master_ = bus.myself().is_master();
@@ -65,7 +70,8 @@ void Backups::take(BusContext& bus, const NodeId& sender, const BackupMessage& m
     return leader_.take_stored(bus, sender, message);
   if (message.kind != BackupMessage::Kind::kAskCopy)
     return campaign_.take_reply(bus, sender, message);
-  // A copy with newer data tries the next epoch at once.
+  // If this node accepts the sender as a candidate, it postpones its own run for election. A node
+  // with newer data than the sender does not postpone.
   if (own_.take_request(bus, sender, message) &&
       !own_data_version(bus).is_newer_than(message.data_version))
     campaign_.back_off(bus);
@@ -99,14 +105,14 @@ void Backups::advance(BusContext& bus, Election& election, const ManualFailover&
   if (pause_ms < bus.tick_ms()) bus.tick_at(bus.now_ms + std::max(pause_ms, kFastTickMsMin));
 }
 
-// The node knows nothing of its data yet. So it only tells the others, and keeps its promises.
+// A node that is loading its data serves nothing. It only sends its status and answers candidates.
 void Backups::stand_by(BusContext& bus) {
   if (!bus.myself().is_master()) leader_.end(bus);
   if (bus.myself().has_slots()) depose(bus, "it has restarted");
   own_.tell(bus, leader_);
 }
 
-// A winner writes its first roster in the step in which it takes its role.
+// Reacts to a change of role. A new master writes its first membership record at once.
 void Backups::follow_role(BusContext& bus) {
   const Node& myself = bus.myself();
   if (std::exchange(was_master_, myself.is_master()) == myself.is_master()) return;
@@ -121,7 +127,8 @@ void Backups::follow_role(BusContext& bus) {
   } else if (bus.copy.is_ruled) {
     leader_.begin_anew(bus);
   }
-  // FORCE and failover-after win votes without the promises, so acknowledged writes may be missing.
+  // Report the promotion as lossless only if a full quorum has elected this node. FAILOVER FORCE
+  // and the failover-after timeout skip that quorum.
   if (bus.actions->role) bus.actions->role->has_backups &= bus.copy.has_won_term;
   campaign_ = {};
 }
@@ -135,7 +142,8 @@ void Backups::take_own_messages(BusContext& bus) {
   }
 }
 
-// In a cluster this is the default, so it is no warning there.
+// Logs when this master's minimum number of synchronous replicas (its floor) becomes 0. The master
+// may then acknowledge writes that no replica has.
 void Backups::tell_of_floor(BusContext& bus) {
   const CopyState& copy = bus.copy;
   if (copy.term == 0 || !copy.has_settled) return;
@@ -174,9 +182,9 @@ void Backups::report(BusContext& bus) {
   }
   if (info.other_backup_counts > reported_.other_backup_counts)
     bus.warn(
-        "This node has backup-count " + std::to_string(bus.settings.backup_count) + ", and " +
-        std::to_string(info.other_backup_counts) +
-        " of the other nodes have a different value. A shard uses the value of its current master");
+        formatted("This node has backup-count {}, and {} of the other nodes have a different "
+                  "value. A shard uses the value of its current master",
+                  bus.settings.backup_count, info.other_backup_counts));
   if (info != reported_) bus.actions->backups = reported_ = std::move(info);
 }
 

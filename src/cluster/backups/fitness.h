@@ -7,25 +7,26 @@
 
 namespace cobnut::cluster {
 
-// The numbers travel on the bus. A reader takes a higher one for kUnknown.
+// The values are sent on the cluster bus. A receiver treats an unknown value as kUnknown.
 enum class Fitness : uint8_t {
-  kUnknown,  // The node is in a cluster, or runs version 0.6.0.
+  kUnknown,  // Cluster mode always reports this. Only a failover group checks its nodes' health.
   kFit,
-  kStalls,         // Its replication has not run for a moment, so its silence means nothing.
-  kCannotSave,     // It cannot save nodes.conf, so it cannot vote.
-  kRefusesWrites,  // Its disk is full or broken, or a save has failed.
+  kStalls,         // The node is healthy, but its replication has paused, so its ACKs are late.
+  kCannotSave,     // The node cannot save nodes.conf, so it cannot vote.
+  kRefusesWrites,  // The node's disk is full or broken, or a save has failed.
   kDiskHangs,
   kBusy,         // A command or a script has held a shard for longer than failover-on-busy.
-  kBlockedPort,  // Most members cannot reach its `port` or its master-port.
+  kBlockedPort,  // Most other nodes cannot reach the node's `port` or `master-port`.
   kLacksDescriptors,
 };
 
-// A disk counts as hanging when it has made no progress for so long.
+// A disk counts as hanging when it has made no progress for this long.
 constexpr int64_t kDiskHangsMs = 10'000;
 
 inline bool is_impaired(Fitness fitness) { return fitness >= Fitness::kCannotSave; }
 
-// Returns the predicate of a sentence about the member. REQUIRES: is_impaired(fitness)
+// Returns the fault as the rest of a sentence that begins with the node's name.
+// REQUIRES: is_impaired(fitness)
 inline Bytes describe_impairment(Fitness fitness) {
   switch (fitness) {
     case Fitness::kCannotSave:

@@ -2,7 +2,7 @@
 
 namespace cobnut::cluster {
 
-// A member that has not answered since this node started counts as one with data.
+// A member is assumed to hold data until it reports that it only votes.
 NodeIds members_with_data(const BusContext& bus, const CopyList& list) {
   NodeIds members = list.witnesses;
   std::erase_if(members, [&](const NodeId& id) {
@@ -12,8 +12,9 @@ NodeIds members_with_data(const BusContext& bus, const CopyList& list) {
   return members;
 }
 
-// By default a group keeps as many backups as it still has after the loss of a minority. It keeps
-// at least one, if that is left after the loss of one member.
+// Returns the minimum number of synchronous replicas. The default is 0 in a cluster. In a failover
+// group it is the number of replicas that the master has left after a minority of the group fails.
+// That is 2 with five data nodes. With three or more data nodes, the default is at least 1.
 size_t floor_of(const BusContext& bus, const CopyList& list) {
   const BusSettings& settings = bus.settings;
   if (!settings.keeps(Safeguard::kFloor)) return 0;
@@ -29,8 +30,9 @@ size_t floor_of(const BusContext& bus, const CopyList& list) {
   return static_cast<size_t>(std::max<int64_t>(std::min({wanted, backups, replicas}), 0));
 }
 
-// All of them are added, because the master cannot know which one will answer first. The copies of
-// `last` come first, since another member may have lost its data and would hold up an election.
+// If `list` has too few replicas, adds all previous in-sync nodes (`last`), so that whichever
+// catches up first can acknowledge writes. Other members are a last resort, because they may have
+// lost their data. With such a node in the set, an election needs answers from more nodes.
 void raise_to_floor(const BusContext& bus, const NodeIds& last, CopyList& list) {
   const size_t floor = floor_of(bus, list);
   const auto add_if_short = [&](const NodeIds& more) {

@@ -1,18 +1,19 @@
-// The floor is the least number of backups with which a master acknowledges writes. A late replica
-// stays in the roster if the floor needs it, so writes wait for it. Owner: the bus thread.
+// The floor is the minimum number of synchronous replicas that a master needs to acknowledge a
+// write. A lagging replica stays in the in-sync set if too few would remain. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"
 
 namespace cobnut::cluster {
 
-// Returns the witnesses of a group's list that hold data, whether they are reachable or not.
+// Returns the members of a failover group that hold keys, reachable or not. In such a group,
+// `list.witnesses` names all members, including those that only vote.
 NodeIds members_with_data(const BusContext& bus, const CopyList& list);
 
 size_t floor_of(const BusContext& bus, const CopyList& list);
 
-// If `list` is below its floor, this adds the copies of `last`. In a failover group, all other
-// members with data follow if those are too few.
+// If the in-sync set `list` has fewer replicas than floor_of() requires, adds the previous in-sync
+// nodes (`last`). If that is not enough, a failover group also adds all members that hold data.
 void raise_to_floor(const BusContext& bus, const NodeIds& last, CopyList& list);
 
 }  // namespace cobnut::cluster

@@ -1,4 +1,4 @@
-// Defines what the bus and this server's replication tell each other about backups. Plain data.
+// Defines what the cluster bus and synchronous replication tell each other. Plain data.
 #pragma once
 
 #include <memory>
@@ -11,22 +11,23 @@
 
 namespace cobnut::cluster {
 
-// A replica reports once a second, so it counts as silent after this time.
+// A replica sends REPLCONF ACK at least once a second, so it counts as silent after this time.
 constexpr int64_t kReplicaSilenceMs = 1500;
 
-// Says what replication may do. A gate takes effect when nodes.conf has everything that it rests
-// on.
+// A Gate holds the cluster bus's orders to replication: which writes it may apply and acknowledge.
+// The bus saves nodes.conf before it sends a Gate.
 struct Gate {
-  uint64_t number = 0;    // It rises with each gate.
-  bool is_ruled = false;  // If it is false, there are no backups, and replication runs freely.
-  // A replica follows its master, and acknowledges the stream up to rosters of this epoch. A master
-  // acknowledges writes in this epoch. With 0 the gate is closed, and the data do not change (I29).
+  uint64_t number = 0;    // Each new Gate has a higher number.
+  bool is_ruled = false;  // If false, replication is asynchronous, and nothing is restricted.
+  // The node acknowledges writes only for the master elected in this epoch. 0 stops replication, so
+  // that the data stay unchanged during an election (I29).
   uint64_t epoch = 0;
-  // `saved` is the trust that nodes.conf has, and `wanted` the one that it will get. A copy
-  // acknowledges only what fits both (I30).
+  // nodes.conf has a durability level, which says which acknowledged writes survive a crash.
+  // `saved` is the level in that file now, and `wanted` is the level that the bus will save next.
+  // The node acknowledges a write only when its disk meets both levels (I30).
   Trust saved = Trust::kNone, wanted = Trust::kNone;
-  // A replica that may have lost writes gives this word to its master, which writes it into the
-  // stream. When the word comes back, the replica has caught up.
+  // A replica that may have lost writes sends this random token to its master, which writes it into
+  // the stream. When the token comes back, the replica has caught up.
   std::string token;
   bool operator==(const Gate&) const = default;
 };
@@ -36,32 +37,33 @@ struct PeerInfo {
   NodeId id;
   bool is_linked = false;
   bool is_caught_up = false;
-  // The replica may lack what the master has written in the last so many milliseconds.
+  // The replica may lack the writes of the last `late_ms` milliseconds.
   int64_t late_ms = 0;
   uint64_t behind_bytes = 0;
 };
 
 // Replication reports this to the bus with each tick.
 struct CopyInfo {
-  std::shared_ptr<const Roster> roster;  // This is the newest roster in the data, or nullptr.
+  std::shared_ptr<const Roster> roster;  // The newest membership record in the data, or nullptr.
   std::optional<uint64_t> offset;        // This is the replication offset, if it is known.
-  std::string tokens;                    // The stream has brought these tokens (see Gate::token).
-  std::shared_ptr<const SlotRecord> slots;  // This is the slot record in the data, or nullptr.
+  std::string tokens;                    // The catch-up tokens received so far (see Gate::token).
+  // The replicated record that lists the hash slots of this replica set, or nullptr.
+  std::shared_ptr<const SlotRecord> slots;
   uint64_t loads = 0;  // Counts how often a file or a snapshot has replaced the data.
-  // This is the number of the last action::WriteSlots that is acknowledged.
+  // Identifies the latest update of `slots` (WriteSlots::number), or is 0 until a quorum has it.
   uint64_t slot_writes_answered = 0;
 
-  uint64_t gate = 0;      // This is the number of the gate in force.
-  bool is_still = false;  // The gate is closed, and the data will not change.
+  uint64_t gate = 0;      // Replication has applied the bus's orders up to this Gate::number.
+  bool is_still = false;  // Replication is stopped for an election, so the data will not change.
   bool stalls = false;    // Replication has not run for kReplicaSilenceMs.
-  // The AOF, as it is configured, can keep this trust through a crash.
+  // This is the durability that the AOF settings can give, such as kAll with appendfsync always.
   Trust offered = Trust::kNone;
-  Trust secured = Trust::kNone;  // The disk has enough of the acknowledged writes for this trust.
+  Trust secured = Trust::kNone;  // The data on disk have reached this durability so far.
 
-  // -- These are set on a master that has written `roster`.
+  // -- Only a master sets these. `roster_position` is where it wrote `roster` into its stream.
   StreamPosition roster_position = 0;
   Acknowledgements acks;
-  std::vector<PeerInfo> peers;  // Lists the replicas. It is also set without a roster.
+  std::vector<PeerInfo> peers;  // Lists the master's replicas, even if `roster` is nullptr.
 };
 
 }  // namespace cobnut::cluster

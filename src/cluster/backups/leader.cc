@@ -3,7 +3,6 @@
 #include "base/assert.h"
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
-#include "cluster/backups/stored_roster.h"
 #include "cluster/failover/link_gaps.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/state/voters.h"
@@ -11,11 +10,14 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr int64_t kDropAfterMs = 2000;  // replicas report once a second when nothing happens
+// A replica that lags this long leaves the in-sync set. The limit is above one second, because an
+// idle replica sends an ACK only once a second.
+constexpr int64_t kDropAfterMs = 2000;
 constexpr int64_t kTellAgainMs = 250;
 constexpr size_t kWitnessesMin = 3;
 
-// Writes would wait for such a replica in each of its gaps. It stays if the floor needs it.
+// Removes the replicas whose links flap from the in-sync set, because writes would wait for them
+// during each outage. They stay if fewer than the minimum (floor_of()) would remain.
 void leave_out_unsteady(const BusContext& bus, CopyList& list) {
   NodeIds steady = list.copies;
   std::erase_if(steady, [&](const NodeId& id) { return is_unsteady_member(bus, id); });
@@ -23,7 +25,7 @@ void leave_out_unsteady(const BusContext& bus, CopyList& list) {
     list.copies = std::move(steady);
 }
 
-// Returns the list that this master wants, with no copy but itself.
+// Returns an in-sync set with the current settings and witnesses, whose only node is this master.
 CopyList list_without_replicas(const BusContext& bus) {
   CopyList list = {{bus.myself().id}, static_cast<size_t>(bus.settings.backup_count)};
   if (bus.rules.members_vote) {
@@ -35,7 +37,8 @@ CopyList list_without_replicas(const BusContext& bus) {
   return list;
 }
 
-// Every member with data is a copy from the beginning, so the first write already has its backups.
+// Returns the in-sync sets with which a failover group starts. They include every reachable member
+// that holds data, so that even the first write is replicated.
 std::vector<CopyList> first_lists_of_members(const BusContext& bus) {
   std::vector<CopyList> lists;
   for (const NodeIds& members : bus.failover.membership.members.lists) {
@@ -50,15 +53,16 @@ std::vector<CopyList> first_lists_of_members(const BusContext& bus) {
   return lists;
 }
 
-// A master that starts without data waits only for the replicas in its table. So no other node may
-// be a copy.
+// Returns true if `peer` is connected, and the cluster's node table also lists it as our replica.
+// Only such nodes may be in-sync, since a master that restarts empty asks only them for its data.
 bool is_own_replica(const BusContext& bus, const PeerInfo& peer) {
   const Node* const node = bus.members.find(peer.id.bytes());
   return peer.is_linked && node != nullptr && node->master == &bus.myself();
 }
 
-// Replicas that know of no roster could be elected as on Redis. So the promise begins only when all
-// of them have the first one, and its first list says that.
+// Returns the in-sync sets of the membership record that turns synchronous replication on. A
+// replica without that record could be elected by Redis's rules, and lose writes. So all replicas
+// must acknowledge it. An extra first set ensures that: its backup_count of 0 means "all nodes".
 std::vector<CopyList> first_lists_of_replicas(const BusContext& bus) {
   CopyList list = list_without_replicas(bus);
   for (const PeerInfo& peer : bus.replication.copy.peers) {
@@ -75,8 +79,8 @@ std::vector<CopyList> first_lists(const BusContext& bus) {
   return first_lists_of_replicas(bus);
 }
 
-// Returns true if the copy could take no part in an election, even if its replication link still
-// works.
+// Returns true if the node has failed on the cluster bus. It then cannot take part in an election,
+// even if its replication link still works.
 bool is_dead(const BusContext& bus, const NodeId& copy) {
   const Node* const node = bus.members.find(copy.bytes());
   return node != nullptr && node->is_failed() && !fresh_status(bus, copy);
@@ -87,7 +91,8 @@ bool asks_to_go(const BusContext& bus, const NodeId& copy) {
   return status != nullptr && status->wants_out;
 }
 
-// A new roster would make the relay's data newer than its successor's, which then could not win.
+// Returns true while a relay hands its role to a successor. A relay is a master that was elected
+// only to pass on its data. If it wrote now, the successor would lag and lose the election.
 bool relays_now(const BusContext& bus) {
   constexpr int64_t kPauseFollowsMs = 100;
   return bus.copy.is_relay() &&
@@ -130,8 +135,8 @@ void Leader::begin_anew(BusContext& bus) {
 
 void Leader::write(BusContext& bus, Roster roster, bool is_first) {
   CopyState& copy = bus.copy;
-  // Only a master writes rosters (rule 2). A deposed master must first win a new term (rule 9), and
-  // only the first roster of a term changes the epoch (rule 8).
+  // Only a master writes membership records. Its first record after an election sets its epoch.
+  // Each later record must have that epoch, and the master must not have been deposed.
   ASSERT(bus.myself().is_master() && !roster.lists.empty());
   ASSERT(is_first || !copy.is_deposed());
   ASSERT(is_first || roster.version.epoch == copy.term);
@@ -187,7 +192,8 @@ void Leader::advance(BusContext& bus) {
   if (!relays_now(bus)) change_roster(bus);
 }
 
-// All Cobnut masters hear of the roster, so that none votes for a replica that passes it over.
+// Sends the version of the newest in-sync set to the tie-breakers (witnesses) and other voters.
+// They then refuse any candidate that has an older version.
 void Leader::tell_witnesses(BusContext& bus) {
   if (bus.since(told_ms_) < kTellAgainMs || !round_->may_tell_witnesses(bus.replication.copy.acks))
     return;
@@ -211,7 +217,8 @@ void Leader::take_stored(BusContext& bus, const NodeId& witness, const BackupMes
   bus.has_changed = true;
 }
 
-// A candidate that did not win leaves promises behind, which only a later epoch ends.
+// Returns why this master must be re-elected, or an empty text. A node that has accepted a
+// candidate's later epoch ignores this master, even if that candidate has lost.
 Bytes Leader::reason_to_be_elected(BusContext& bus) {
   const Roster& roster = round_->roster();
   if (!refused_by_.empty()) {
@@ -230,7 +237,7 @@ Bytes Leader::reason_to_be_elected(BusContext& bus) {
   if (!is_ignored) ignored_ms_ = kNever;
   if (is_ignored && ignored_ms_ == kNever) ignored_ms_ = bus.now_ms;
   if (!is_ignored || bus.since(ignored_ms_) < turn_ms(bus) / 2) return {};
-  // Copies that are away would hold up the election, so they leave the roster first.
+  // Seek re-election only if all in-sync nodes are reachable, since the election may wait for them.
   const bool all_live = std::ranges::all_of(roster.copies(), [&](const NodeId& id) {
     return id == bus.myself().id || fresh_status(bus, id) != nullptr;
   });
@@ -251,8 +258,11 @@ void Leader::change_roster(BusContext& bus) {
   if (wanted == last || roster.lists.size() == Roster::kListsMax) return;
   const bool drops = std::ranges::any_of(
       last.copies, [&](const NodeId& copy) { return !contains(wanted.copies, copy); });
-  if (drops && roster.lists.front().backup_count == 0) return begin_anew(bus);  // none is promised
-  // A replica that replaces a late one comes with a drop, so it never waits for a change to end.
+  // While synchronous replication is being turned on, every node must acknowledge each membership
+  // change. A lagging replica would thus block its own removal, so begin a new epoch without it.
+  if (drops && roster.lists.front().backup_count == 0) return begin_anew(bus);
+  // Drop a lagging replica at once. Any other change waits until no change is under way, which is
+  // when the membership record has a single in-sync set.
   if (drops || roster.lists.size() == 1) write(bus, roster.with_list(std::move(wanted)), false);
 }
 
@@ -263,7 +273,8 @@ CopyList Leader::wanted_list(const BusContext& bus) const {
   const CopyList& last = lists.back();
   for (const NodeId& copy : last.copies)
     if (!is_late(bus, copy)) add_once(list.copies, copy);
-  // Without witnesses, nobody could agree to a list that is too short.
+  // Without tie-breakers (witnesses), dropping a replica needs a write quorum of the old in-sync
+  // set. If the nodes that keep up are too few for that quorum, the lagging nodes stay in the set.
   if (!last.has_witnesses() && lists.front().backup_count > 0 &&
       list.copies.size() <= last.backups()) {
     for (const NodeId& copy : last.copies) add_once(list.copies, copy);
@@ -286,10 +297,10 @@ CopyList Leader::wanted_list(const BusContext& bus) const {
 bool Leader::is_late(const BusContext& bus, const NodeId& copy) const {
   if (copy == bus.myself().id) return false;
   const std::vector<PeerInfo>& peers = bus.replication.copy.peers;
-  const auto peer = std::find_if(peers.begin(), peers.end(),
-                                 [&](const PeerInfo& each) { return each.id == copy; });
+  const auto peer = std::ranges::find(peers, copy, &PeerInfo::id);
   const bool is_known = peer != peers.end();
-  // A copy with a known fault gets no time to catch up, because writes would wait meanwhile.
+  // A replica with a known fault, such as a full disk, counts as late as soon as it falls behind.
+  // Other replicas get kDropAfterMs to catch up, during which writes may wait.
   const BackupMessage* const status = fresh_status(bus, copy);
   const bool has_fault =
       (copy == bus.copy.resigned_master && bus.since(began_ms_) < kDropAfterMs) ||

@@ -1,8 +1,8 @@
 #include "cluster/backups/own_copy.h"
 
 #include "base/assert.h"
+#include "base/format.h"
 #include "cluster/backups/own_replica_set.h"
-#include "cluster/backups/stored_roster.h"
 #include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
@@ -18,8 +18,8 @@ bool has_plain_master(const BusContext& bus) {
          (status != nullptr && status->role == BackupMessage::Role::kPlainMaster);
 }
 
-// Returns the epoch of the master that this node is or follows, or 0 if its promise forbids that
-// epoch.
+// Returns the epoch of the master that this node is or follows. Returns 0 if replication must stop,
+// for example because this node has accepted a candidate's later epoch.
 uint64_t open_epoch(const BusContext& bus) {
   const CopyState& copy = bus.copy;
   const Node* const master = bus.myself().master;
@@ -47,7 +47,8 @@ BackupMessage own_status(const BusContext& bus) {
   status.role = copy.is_deposed() ? BackupMessage::Role::kDeposed
                 : copy.is_ruled   ? BackupMessage::Role::kLeader
                                   : BackupMessage::Role::kPlainMaster;
-  // Without a save, a deposed master can neither stand nor answer a candidate.
+  // A master that cannot save nodes.conf cannot take part in an election. If it needs re-election,
+  // it reports that it has resigned, so that the replicas elect without it.
   status.has_resigned =
       copy.has_resigned || (copy.is_deposed() && status.fitness == Fitness::kCannotSave);
   status.is_relay = copy.is_relay();
@@ -58,7 +59,8 @@ BackupMessage own_status(const BusContext& bus) {
 
 }  // namespace
 
-// A master without backups sends no status by itself, so it answers those of its replicas.
+// Stores the status message of `sender`. If this node is a master without synchronous replicas, it
+// sends no periodic status. So it answers a replica's status with its own status.
 void OwnCopy::take_status(BusContext& bus, const NodeId& sender,
                           const BackupMessage& message) const {
   bus.copy.statuses.insert_or_assign(sender, CopyState::Status{message, bus.now_ms});
@@ -68,8 +70,9 @@ void OwnCopy::take_status(BusContext& bus, const NodeId& sender,
     send_backup_message(bus, sender, own_status(bus));
 }
 
-// A master that most others cannot hear could not be elected again. Its newer data would only keep
-// the candidate from winning. The same holds for one that has resigned.
+// Handles a candidate's request to stop following the old master. This node does not answer if it
+// is a master that has resigned, or that cannot reach a majority. Such a master cannot win. Its
+// answer could still defeat the candidate, because a candidate loses to any node with newer data.
 bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message) {
   const bool is_master = bus.myself().is_master();
   const bool takes_part = is_master
@@ -78,8 +81,7 @@ bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const Backu
   if (!takes_part || !bus.can_save || (bus.is_loading && !is_master)) return false;
   const bool is_new = give_promise(bus, message.epoch);
   if (is_new) {
-    bus.note("Accepting election epoch " + std::to_string(message.epoch) + " from " +
-             candidate.text());
+    bus.note(formatted("Accepting election epoch {} from {}", message.epoch, candidate.text()));
     promised_to_ = candidate;
     promised_epoch_ = message.epoch;
     if (is_master) depose(bus, "it has accepted a later epoch");
@@ -97,7 +99,8 @@ bool OwnCopy::take_request(BusContext& bus, const NodeId& candidate, const Backu
   return is_new;
 }
 
-// The promise outlasts a change of the replica set, because epochs are those of the whole cluster.
+// Updates `bus.copy` from the replicated data. A move to another replica set resets most of that
+// state, but not the promised epoch, because epochs are cluster-wide.
 void OwnCopy::check_data(BusContext& bus) {
   CopyState& copy = bus.copy;
   if (const NodeId& replica_set = bus.myself().head().replica_set;
@@ -111,7 +114,8 @@ void OwnCopy::check_data(BusContext& bus) {
   }
   std::erase_if(copy.statuses,
                 [&](const auto& entry) { return !bus.members.find(entry.first.bytes()); });
-  if (bus.myself().is_master() && copy.term != 0) return;  // it knows what it has written
+  // An active master has written the newest membership record itself, so it need not read it back.
+  if (bus.myself().is_master() && copy.term != 0) return;
   copy.roster = own_roster_in_data(bus);
   if (copy.roster == nullptr && copy.trust != Trust::kNone) lose_trust(bus);
   if (bus.myself().is_master()) return;
@@ -119,8 +123,8 @@ void OwnCopy::check_data(BusContext& bus) {
   follow_master(bus);
 }
 
-// A snapshot is newer than every roster that this copy has acknowledged. Its roster shows in the
-// data only when all of it is loaded.
+// After a full sync, raises `trust` to kBeginning, so that elections no longer treat this node as
+// empty. That is safe, because a full sync has every membership change that the node acknowledged.
 void OwnCopy::check_snapshot(BusContext& bus) {
   CopyState& copy = bus.copy;
   const uint64_t loads = bus.replication.copy.loads;
@@ -176,7 +180,9 @@ void OwnCopy::tell(BusContext& bus, const Leader& leader) {
   send_status(bus, leader);
 }
 
-// The trust in nodes.conf falls at once. It rises when the disk has what was acknowledged (I30).
+// Tells replication which writes it may apply and acknowledge (a Gate), if that has changed. Also
+// updates trust_after_crash, which nodes.conf stores. That value says which acknowledged writes
+// survive a crash, so it must never claim more than the disk has (I30).
 void OwnCopy::renew_gate(BusContext& bus) {
   CopyState& copy = bus.copy;
   const CopyInfo& info = bus.replication.copy;
@@ -193,12 +199,13 @@ void OwnCopy::renew_gate(BusContext& bus) {
   std::optional<action::SetRole>& role = bus.actions->role;
   if (role && role->first_gate == 0 && (copy.is_ruled || copy.gate.is_ruled))
     role->first_gate = need_gate(bus);
-  // A gate is dropped together with a save that has failed.
+  // The bus hands a Gate to this node's replication thread only after it has saved nodes.conf. A
+  // failed save discards the Gate, so make a new one as soon as saving works again.
   if (!std::exchange(could_save_, bus.can_save) && bus.can_save) need_gate(bus);
 
   Gate gate = {copy.gate.number, copy.is_ruled, copy.is_ruled ? open_epoch(bus) : 0, saved,
                wanted,           token_};
-  // The gate never opens for a master from before the promise (I29).
+  // The node never follows a master whose epoch is earlier than the one it has promised (I29).
   DEBUG_ASSERT(gate.epoch == 0 || gate.epoch >= copy.promise.epoch());
   if (!bus.can_save || (gate == copy.gate && copy.needed_gate <= gate.number)) return;
   gate.number++;

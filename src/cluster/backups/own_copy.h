@@ -1,5 +1,5 @@
-// Acts for this node as one copy of the data. It decides whom the node may follow, how far its data
-// can be trusted, and what it tells its replica set. Owner: the bus thread.
+// Manages this node's own copy of the data in synchronous replication. It decides which master to
+// follow, and whether the data have all acknowledged writes. Owner: the bus thread.
 #pragma once
 
 #include "cluster/backups/leader.h"
@@ -10,14 +10,15 @@ class OwnCopy {
  public:
   void start(const BusContext& bus) { loads_ = bus.replication.copy.loads; }
   void take_status(BusContext& bus, const NodeId& sender, const BackupMessage& message) const;
-  // Takes a candidate's request for a promise. Returns true if this node has promised a new epoch.
+  // Handles a candidate's request to stop following the old master. Returns true if this call has
+  // accepted the candidate's epoch, and false for a refused or repeated request.
   bool take_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message);
 
-  // Updates the roster and the trust from what replication reports. It runs before the rules of
-  // masters and candidates.
+  // Updates `bus.copy` with the state of the data: their in-sync set, and whether they are caught
+  // up. Call it before Leader::advance() and Campaign::advance(), which read that state.
   void check_data(BusContext& bus);
-  // Gives replication its gate, and sends the answer and the status that are due. It runs after
-  // those rules.
+  // Tells replication which writes it may acknowledge, and sends this node's pending messages. Call
+  // it after Leader::advance() and Campaign::advance(), whose decisions it passes on.
   void tell(BusContext& bus, const Leader& leader);
 
  private:
@@ -27,13 +28,15 @@ class OwnCopy {
   void renew_gate(BusContext& bus);
   void send_status(BusContext& bus, const Leader& leader);
 
-  std::string token_;   // This copy waits for this word in the stream (see Gate::token).
-  uint64_t loads_ = 0;  // This is the last value of CopyInfo::loads that was seen.
+  // A replica sends this random text to its master, which writes it into the replication stream.
+  // When the text comes back, the replica has all earlier writes, and so has caught up.
+  std::string token_;
+  uint64_t loads_ = 0;  // Counts the loads of a snapshot or a file that this class has noticed.
   NodeId promised_to_;
   uint64_t promised_epoch_ = 0;
   bool owes_answer_ = false;
   bool could_save_ = true;
-  BackupMessage status_;  // This status was last sent. Its offset is left out.
+  BackupMessage status_;  // The last status sent. Its offset is 0, so that writes cause no resend.
   int64_t status_ms_ = kNever;
 };
 

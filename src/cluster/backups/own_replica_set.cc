@@ -7,11 +7,12 @@
 namespace cobnut::cluster {
 namespace {
 
-constexpr size_t kOwnMessagesMax = 64;  // requests are sent again, so one that is lost does no harm
-constexpr int64_t kWishMs = 2500;  // a wish to leave the replica set lapses unless it is repeated
+// Limits how many messages a node queues for itself. A dropped request is repeated later.
+constexpr size_t kOwnMessagesMax = 64;
+constexpr int64_t kWishMs = 2500;  // A request to leave the replica set expires unless repeated.
 
-// A replica that was dropped still has a roster that names it. Its master's status shows a newer
-// one.
+// Returns true if this replica is in the in-sync set. Its own membership record may be stale, so
+// the result is false if the master reports a newer record.
 bool is_in_roster(const BusContext& bus) {
   const Node& myself = bus.myself();
   const Roster* const roster = bus.copy.roster.get();
@@ -27,8 +28,15 @@ bool has_backup_option(const BusContext& bus) {
   return bus.copy.is_ruled || bus.settings.backup_count > 0;
 }
 
-// A master may have lost the end of its log, and then have removed expired keys. So its offset says
-// nothing. If it is whole, it has all that any copy has of its own stream.
+std::shared_ptr<const Roster> own_roster_in_data(const BusContext& bus) {
+  const std::shared_ptr<const Roster>& roster = bus.replication.copy.roster;
+  const bool is_own = roster != nullptr && roster->replica_set == bus.myself().head().replica_set;
+  return is_own ? roster : nullptr;
+}
+
+// Returns how recent this node's data are, for elections. A master that may have lost writes in a
+// crash reports offset 0, because its offset is no longer comparable with its replicas'. An intact
+// master has the newest data, so it reports UINT64_MAX if its offset is unknown.
 DataVersion own_data_version(const BusContext& bus) {
   const CopyState& copy = bus.copy;
   if (copy.roster == nullptr) return {};
@@ -41,7 +49,9 @@ DataVersion own_data_version(const BusContext& bus) {
   return DataVersion::of(std::min(copy.trust, Trust::kBeginning), version, 0);
 }
 
-// Such an election needs the replicas to be caught up, so it is safe with any log.
+// Returns true if this restarted master stays out of the election, because its AOF may have been
+// restored from an old backup. The master stays out for one node timeout, and only if enough
+// replicas are caught up to elect a successor safely.
 bool doubts_own_log(const BusContext& bus) {
   const CopyState& copy = bus.copy;
   if (!bus.rules.members_vote || !bus.settings.keeps(Safeguard::kOldDirectory) || copy.term != 0 ||
@@ -86,7 +96,7 @@ bool counts_as_copy(const BusContext& bus) {
 }
 
 bool give_promise(BusContext& bus, uint64_t epoch) {
-  ASSERT(bus.can_save);  // The promise must reach the disk (I26).
+  ASSERT(bus.can_save);  // The epoch must be saved before other nodes hear of it (I26).
   if (!bus.copy.promise.give(epoch)) return false;
   bus.copy.is_ruled = true;
   bus.current_epoch = std::max(bus.current_epoch, epoch);
@@ -112,24 +122,24 @@ void tick_fast(BusContext& bus) {
   bus.has_changed = true;
 }
 
-// One stall of the disk must not delay the next election for long.
+// Returns the time that an election allows for one save of nodes.conf. The measured time is capped,
+// so that one stall of the disk cannot delay elections for long.
 int64_t step_ms(const BusContext& bus) {
   return bus.rules.backs_off_exponentially ? std::min(bus.save_ms, bus.timeout_ms() / 4) : 0;
 }
 
 int64_t turn_ms(const BusContext& bus) {
-  constexpr int64_t kSteps = 8;  // An election takes five saves in a row, and more may interfere.
+  // An election saves nodes.conf five times in a row. Time for three more saves is a margin.
+  constexpr int64_t kSteps = 8;
   return std::clamp<int64_t>(bus.timeout_ms(), 300, 1000) + kSteps * step_ms(bus);
 }
 
-// A master of an older version does not know the wish. A permission that is older than the roster
-// in these data was given before this replica was added.
+// Asks the master to remove this replica from the in-sync set. Returns true once the master's
+// status message agrees. A status that predates this replica's membership record does not count.
 bool may_leave_replica_set(BusContext& bus, Safeguard safeguard) {
   CopyState& copy = bus.copy;
   const Node* const master = bus.myself().master;
-  if (master == nullptr || !copy.is_ruled || master->predates_records() ||
-      !bus.settings.keeps(safeguard))
-    return true;
+  if (master == nullptr || !copy.is_ruled || !bus.settings.keeps(safeguard)) return true;
   copy.asked_out_ms = bus.now_ms;
   const BackupMessage* const status = fresh_status(bus, master->id);
   return status != nullptr && status->is_granted &&
@@ -167,7 +177,8 @@ bool may_lead(const BusContext& bus, const NodeId& id) {
   return node != nullptr && !node->has(node_flag::kNoFailover);
 }
 
-// Version 0.6.0 tells no priority, so its nodes come last.
+// Returns a key that sorts the best successor first: healthy nodes, then the lowest
+// replica-priority. Priority 0, or no recent status message, counts as the highest number.
 std::pair<bool, uint32_t> preference_of(const BusContext& bus, const NodeId& id) {
   if (!bus.rules.members_vote) return {};
   if (id == bus.myself().id) return {is_impaired(own_fitness(bus)), bus.settings.failover.priority};
@@ -176,15 +187,17 @@ std::pair<bool, uint32_t> preference_of(const BusContext& bus, const NodeId& id)
   return {is_impaired(status->fitness), status->priority};
 }
 
-// A master with a bad link may reach only one member, so its resignation counts at second hand too.
+// Returns true if another replica reports that the master elected in epoch `term` has resigned. A
+// master with a bad link may have been able to tell only that replica.
 bool is_resignation_passed_on(const BusContext& bus, uint64_t term) {
   return std::ranges::any_of(bus.copy.statuses, [&](const auto& entry) {
     return entry.second.message.resigned_term == term && fresh_status(bus, entry.first) != nullptr;
   });
 }
 
-// The master may have won a later term since. But it serves in that only when a write quorum has
-// its first roster, and then no candidate with an earlier roster can win.
+// Returns true if status messages say that this replica's master has stepped down. They may be
+// stale, but that only starts a needless election. If the master serves again, a quorum has newer
+// data, and this replica loses.
 bool has_master_resigned(const BusContext& bus) {
   const Node* const master = bus.myself().master;
   if (master == nullptr || bus.copy.roster == nullptr) return false;
@@ -193,14 +206,16 @@ bool has_master_resigned(const BusContext& bus) {
   if (has_led_term && is_resignation_passed_on(bus, term)) return true;
   const BackupMessage* const status = fresh_status(bus, master->id);
   if (status == nullptr || !status->has_resigned) return false;
-  // A restarted master has no term. If it has resigned by choice, its next term will be later than
-  // its promise. One that only fails to save may still win the promised epoch.
+  // Ignore a resignation from before `term`. A restarted master reports epoch 0, so the epoch that
+  // it has promised is compared instead. That does not apply if the master cannot save nodes.conf.
+  // Such a master only reports a resignation while the fault lasts, and may still be re-elected.
   const bool shows_promise = status->epoch == 0 && status->fitness != Fitness::kCannotSave;
   return (shows_promise ? status->promise : status->epoch) >= term;
 }
 
-// A node that is merely unknown may be one of which gossip has not told yet. But after CLUSTER
-// RESET this node knows nobody.
+// Returns the nodes in `roster` that are permanently gone: those that CLUSTER FORGET has banned. If
+// this node knows no other node, as after CLUSTER RESET, all other nodes count as gone. Otherwise
+// an unknown node is not gone, because gossip may still introduce it.
 NodeIds forgotten_nodes(const BusContext& bus, const Roster& roster) {
   if (!bus.rules.admits_by_gossip) return {};
   const bool is_alone = bus.members.others().empty();
@@ -226,7 +241,8 @@ bool is_vouched_for(const BusContext& bus, int64_t since_ms) {
   const auto has_enough = [&](const CopyList& list) {
     return static_cast<size_t>(std::ranges::count_if(list.copies, vouches)) >= list.backups();
   };
-  // The old list may have elected a successor while this master changed to one without backups.
+  // During a membership change, enough members of each old in-sync set must also confirm this
+  // master. Otherwise the members of an old set might have elected a successor.
   if (bus.rules.lease_is_per_term) return std::ranges::all_of(copy.roster->lists, has_enough);
   return has_enough(copy.roster->lists.back());
 }

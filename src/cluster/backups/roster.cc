@@ -2,17 +2,18 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
-#include "cluster/majority.h"
+#include "base/text.h"
 #include "cluster/slot_sets.h"
 
 namespace cobnut::cluster {
 namespace {
 
 std::optional<CopyList> read_list(Bytes text) {
-  const std::optional<uint64_t> backup_count = parse_uint(cut_field(&text, ':'));
+  const std::optional<uint64_t> backup_count = parse_uint(take_until(text, ':'));
   CopyList list = {.backup_count = backup_count.value_or(0)};
-  if (!backup_count || !read_ids(cut_field(&text, ':'), &list.copies) || list.copies.empty() ||
+  if (!backup_count || !read_ids(take_until(text, ':'), &list.copies) || list.copies.empty() ||
       !read_ids(text, &list.witnesses))
     return std::nullopt;
   return list;
@@ -68,14 +69,12 @@ Roster Roster::without(const NodeIds& gone) const {
 }
 
 std::string joined(const NodeIds& ids) {
-  std::string text;
-  for (const NodeId& id : ids) text.append(text.empty() ? "" : ",").append(id.bytes());
-  return text;
+  return join(ids, ",", [](const NodeId& id) { return id.bytes(); });
 }
 
 bool read_ids(Bytes text, NodeIds* ids) {
   while (!text.empty()) {
-    const Bytes id = cut_field(&text, ',');
+    const Bytes id = take_until(text, ',');
     if (!is_node_id(id) || ids->size() == kNodesMax) return false;
     add_once(*ids, NodeId(id));
   }
@@ -83,26 +82,24 @@ bool read_ids(Bytes text, NodeIds* ids) {
 }
 
 std::string write_roster(const Roster& roster) {
-  std::string text = std::to_string(roster.version.epoch) + " " +
-                     std::to_string(roster.version.serial) + " " + roster.replica_set.text() + " " +
-                     roster.master.text();
+  std::string text = formatted("{} {} {} {}", roster.version.epoch, roster.version.serial,
+                               roster.replica_set.text(), roster.master.text());
   for (const CopyList& list : roster.lists) {
-    text += " " + std::to_string(list.backup_count) + ":" + joined(list.copies) + ":" +
-            joined(list.witnesses);
+    text += formatted(" {}:{}:{}", list.backup_count, joined(list.copies), joined(list.witnesses));
   }
   return text;
 }
 
 std::optional<Roster> read_roster(Bytes text) {
-  const std::optional<uint64_t> epoch = parse_uint(cut_field(&text, ' '));
-  const std::optional<uint64_t> serial = parse_uint(cut_field(&text, ' '));
-  const Bytes replica_set = cut_field(&text, ' ');
-  const Bytes master = cut_field(&text, ' ');
+  const std::optional<uint64_t> epoch = parse_uint(take_until(text, ' '));
+  const std::optional<uint64_t> serial = parse_uint(take_until(text, ' '));
+  const Bytes replica_set = take_until(text, ' ');
+  const Bytes master = take_until(text, ' ');
   if (!epoch || serial.value_or(0) == 0 || !is_node_id(replica_set) || !is_node_id(master))
     return std::nullopt;
   Roster roster = {{*epoch, *serial}, NodeId(replica_set), NodeId(master)};
   do {
-    std::optional<CopyList> list = read_list(cut_field(&text, ' '));
+    std::optional<CopyList> list = read_list(take_until(text, ' '));
     if (!list || roster.lists.size() == Roster::kListsMax) return std::nullopt;
     roster.lists.push_back(std::move(*list));
   } while (!text.empty());

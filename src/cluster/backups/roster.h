@@ -1,5 +1,5 @@
-// A roster says which nodes are the copies of a replica set's data. The master writes it into the
-// stream of changes, so each copy knows the roster that belongs to its data. Plain data.
+// A roster is the membership record of a master and its in-sync replicas ("copies"). The master
+// writes it into the replication stream, so it reaches each replica in order with the writes.
 #pragma once
 
 #include <algorithm>
@@ -14,20 +14,24 @@ namespace cobnut::cluster {
 
 using NodeIds = std::vector<NodeId>;
 inline bool contains(const NodeIds& ids, const NodeId& id) {
-  return std::find(ids.begin(), ids.end(), id) != ids.end();
+  return std::ranges::contains(ids, id);
 }
 inline void add_once(NodeIds& ids, const NodeId& id) {
   if (!contains(ids, id)) ids.push_back(id);
 }
 
+// Returns the smallest number of nodes that is more than half of `nodes`. Any two subsets of that
+// size share a node.
+constexpr size_t majority_of(size_t nodes) { return nodes / 2 + 1; }
+
 // Describes one in-sync replica set.
 struct CopyList {
-  NodeIds copies;  // The master is one of the copies, so the list is never empty.
+  NodeIds copies;  // The master and its in-sync replicas. The list is never empty.
   size_t backup_count = 0;
-  NodeIds witnesses;  // If there are none, only the copies can agree to a change.
+  NodeIds witnesses;  // These tie-breakers can approve dropping a replica that is down.
 
-  // Returns how many replicas must have a write. That is less than `backup_count` if the list is
-  // too short.
+  // Returns how many replicas must have a write before the master acknowledges it. That is
+  // `backup_count`, or the number of replicas in `copies` if there are fewer.
   size_t backups() const { return std::min(backup_count, copies.size() - 1); }
   bool has_witnesses() const { return backup_count > 0 && !witnesses.empty(); }
   bool are_most_witnesses(const NodeIds& some) const;
@@ -35,41 +39,39 @@ struct CopyList {
 };
 
 struct RosterVersion {
-  uint64_t epoch = 0;  // The master that wrote the roster was elected in this epoch.
-  uint64_t serial =
-      0;  // It rises with each roster of that master. 0 means that there is no roster.
+  uint64_t epoch = 0;   // The master that wrote the roster was elected in this epoch.
+  uint64_t serial = 0;  // That master's first roster has serial 1, and 0 means "no roster".
   // NOLINTNEXTLINE(modernize-use-nullptr): a false alarm
   auto operator<=>(const RosterVersion&) const = default;
 };
 
 struct Roster {
-  // The roster is the replica set record with this name (server_state/replica_set_records.h).
+  // A roster is stored with the data under this name (server_state/replica_set_records.h).
   static constexpr Bytes kRecordName = "roster";
   static constexpr size_t kListsMax = 64;
 
   RosterVersion version;
   NodeId replica_set, master;
-  // The newest list is the last. The older ones stay until all lists have agreed to the change.
+  // Holds one in-sync set, or several during a membership change, as in Raft's joint consensus. The
+  // newest set is the last.
   std::vector<CopyList> lists;
 
-  // Returns true if any list has a backup-count above 0.
   bool has_backups() const;
-  // Returns every node that is a copy in one of the lists.
   NodeIds copies() const;
   NodeIds witnesses() const;
 
-  // Returns the next roster, which begins a change to `list`.
+  // Returns a copy with the next version and the in-sync set `list` added. This begins a change.
   Roster with_list(CopyList list) const;
-  // Returns the next roster, which ends the change.
+  // Returns a copy with the next version and only the newest in-sync set. This ends a change.
   Roster with_last_list() const;
-  // Returns the first roster of the winner of `epoch`. It has the same lists.
+  // Returns the first roster that the winner of `epoch` writes. It keeps the same in-sync sets.
   Roster of_winner(const NodeId& winner, uint64_t epoch) const;
-  // Returns this roster without nodes that will never return. Lists without a copy are left out.
+  // Returns this roster without the nodes `gone`. In-sync sets that become empty are left out.
   Roster without(const NodeIds& gone) const;
 };
 
-// The text is "epoch serial replica-set master list...". A list is
-// "backup-count:copy,copy:witness,witness".
+// These convert a roster to and from the text "epoch serial replica-set master list...". Each list
+// is one in-sync set, written as "backup-count:node,node:witness,witness".
 std::string write_roster(const Roster& roster);
 std::optional<Roster> read_roster(Bytes text);
 // Returns the ids with commas between them.

@@ -1,4 +1,4 @@
-// A roster is refused, or it is the same after it was written and read again.
+// Checks that a roster is either refused, or unchanged after it is written and read again.
 
 #include "cluster/backups/roster.h"
 #include "cluster/testing/test_fuzzing.h"

@@ -130,7 +130,8 @@ bool Candidacy::has_copies(const CopyList& list) const {
     with_data += data_version->is_empty() ? 0 : 1;
   }
   if (list.backup_count == 0) return with_data > 0;
-  // If all have answered, nobody can have more.
+  // The quorum counts only nodes that have lost no acknowledged write (`whole`). Answers from all
+  // nodes are also enough, because no node is then left that could have newer data.
   return whole >= list.copies.size() - list.backups() || answered == list.copies.size();
 }
 

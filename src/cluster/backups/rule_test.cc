@@ -1,4 +1,4 @@
-// One example for each part. The random walks in tests/simulator judge the rule as a whole.
+// Tests each part with one example. The random walks in tests/simulator check the rule as a whole.
 #include "cluster/backups/rule.h"
 
 #include <doctest/doctest.h>
@@ -34,7 +34,7 @@ TEST_CASE("rule: a master answers what enough copies of each list have") {
   Acknowledgements acks;
   acks.take(id_of('a'), 30);
   acks.take(id_of('b'), 20);
-  acks.take(id_of('b'), 5);  // a late one
+  acks.take(id_of('b'), 5);  // It arrives out of order.
   acks.take(id_of('c'), 10);
   CHECK(acks.reach({ids_of("abcd"), 1}) == 20);
   CHECK(acks.reach({ids_of("abcd"), 3}) == 0);

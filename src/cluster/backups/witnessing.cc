@@ -5,8 +5,8 @@
 namespace cobnut::cluster {
 namespace {
 
-// Returns this witness's entry for the replica set, or nullptr if it cannot be a witness for it
-// now.
+// Returns the state that this node keeps as a tie-breaker for the replica set. Returns nullptr if
+// nodes.conf cannot be saved, or the table is full.
 WitnessedReplicaSet* entry_of(BusContext& bus, const NodeId& replica_set) {
   const bool has_room = bus.witnessed.size() < kNodesMax || bus.witnessed.contains(replica_set);
   return bus.can_save && has_room ? &bus.witnessed[replica_set] : nullptr;
@@ -31,7 +31,8 @@ void take_told_roster(BusContext& bus, const NodeId& master, const BackupMessage
                        .is_granted = is_stored});
 }
 
-// A request that comes again gets the same answer.
+// Witness::allow() accepts each epoch only once, but a candidate may repeat its request. So
+// `allowed` remembers the accepted candidate, whose repeated request is then granted again.
 void take_witness_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message) {
   WitnessedReplicaSet* const entry = entry_of(bus, message.replica_set);
   if (entry == nullptr) return;

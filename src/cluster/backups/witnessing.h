@@ -1,20 +1,21 @@
-// Acts for this node as a witness. A witness needs none of a replica set's data. It keeps on disk
-// which roster is the newest, and which epoch it has promised. So a master can go on without copies
-// that are silent, and those cannot be elected afterwards. Owner: the bus thread.
+// Implements this node's role as a witness: a tie-breaker in the elections of a replica set. A
+// witness saves the version of the newest in-sync set, and refuses candidates with an older one. So
+// a replica that its master has dropped cannot be elected. Owner: the bus thread.
 #pragma once
 
 #include "cluster/state/context.h"
 
 namespace cobnut::cluster {
 
-// Stores the version of a master's roster if it may, and replies.
+// Stores the version of the in-sync set that `master` reports, and replies. It refuses a master
+// that was elected before the epoch that this node last accepted.
 void take_told_roster(BusContext& bus, const NodeId& master, const BackupMessage& message);
-// Promises a candidate its epoch if it may, and replies.
+// Answers a candidate that asks for support. It refuses an old epoch or an outdated in-sync set.
 void take_witness_request(BusContext& bus, const NodeId& candidate, const BackupMessage& message);
 
-// Returns true if the candidate's replica set has backups, and this witness has not promised
-// `epoch` to this candidate. The candidate may be a Redis replica, or one that has never heard from
-// its master on the bus. Or the witness may have promised that epoch to another replica.
+// Returns true if this node must not vote for `candidate`. With synchronous replicas, a candidate
+// gets the vote only if take_witness_request() has accepted it for `epoch`. A Redis replica, for
+// example, never sends that request.
 bool bypasses_witness(const BusContext& bus, const Node& candidate, uint64_t epoch);
 
 }  // namespace cobnut::cluster

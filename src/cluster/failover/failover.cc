@@ -4,10 +4,9 @@
 #include <set>
 #include <utility>
 
+#include "base/text.h"
 #include "cluster/backups/own_replica_set.h"
-#include "cluster/backups/stored_roster.h"
 #include "cluster/failover/link_gaps.h"
-#include "cluster/failover/login_risk.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/failover/ports.h"
@@ -274,9 +273,7 @@ void Failover::tell_operator(BusContext& bus, const std::string& waits_for) {
   if (has_just_lasted(wait_, wait_began_ms_, waits_for, bus.now_ms)) bus.warn(wait_);
   std::string differences;
   for (const Peer& peer : bus.failover.peers) {
-    std::string names;
-    for (const std::string& name : differences_of(bus, peer))
-      names += (names.empty() ? "" : ", ") + name;
+    const std::string names = join(differences_of(bus, peer), ", ");
     if (!names.empty() && bus.myself().has_slots())
       differences += " " + peer.label() + " differs in " + names + ".";
   }

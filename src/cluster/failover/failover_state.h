@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "cluster/failover/peer_message.h"
 #include "cluster/state/node.h"
 
@@ -48,7 +49,7 @@ struct Peer {
   // count as an answer.
   std::optional<PeerReport> twin;
 
-  std::string label() const { return entry.host + ":" + std::to_string(entry.port); }
+  std::string label() const { return formatted("{}:{}", entry.host, entry.port); }
   bool is_at(const NodeAddress& other) const {
     return other.ip == entry.host && other.bus_port == entry.bus_port;
   }

@@ -9,7 +9,6 @@
 #include "cluster/failover/group_status.h"
 #include "cluster/failover/member_changes.h"
 #include "cluster/failover/peer_links.h"
-#include "cluster/majority.h"
 #include "cluster/state/membership.h"
 #include "cluster/state/roles.h"
 

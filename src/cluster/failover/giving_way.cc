@@ -1,12 +1,12 @@
 #include "cluster/failover/giving_way.h"
 
+#include "base/format.h"
 #include "cluster/backups/floor.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/failover/group_status.h"
 #include "cluster/failover/link_gaps.h"
 #include "cluster/failover/peer_links.h"
 #include "cluster/failover/ports.h"
-#include "cluster/majority.h"
 #include "cluster/state/voters.h"
 
 namespace cobnut::cluster {
@@ -236,10 +236,10 @@ bool GivingWay::must_back_off(BusContext& bus, Bytes why) {
   if (short_terms_ == 0 || !bus.settings.keeps(Safeguard::kBackOff)) return false;
   const int64_t delay_ms = bus.timeout_ms() << (2 * short_terms_);
   if (!std::exchange(has_told_of_delay_, true)) {
-    bus.warn("This master " + std::string(why) +
-             ". It has also given way early in its last term, so the fault may follow the role. It "
-             "waits " +
-             std::to_string(delay_ms / 1000) + " s before it gives way again");
+    bus.warn(
+        formatted("This master {}. It has also given way early in its last term, so the fault may "
+                  "follow the role. It waits {} s before it gives way again",
+                  why, delay_ms / 1000));
   }
   return bus.since(impaired_ms_) < delay_ms;
 }

@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "cluster/failover/peer_links.h"
-#include "cluster/majority.h"
 #include "cluster/state/links.h"
 #include "cluster/state/membership.h"
 #include "cluster/state/voters.h"
@@ -43,8 +42,7 @@ void take_entries(BusContext& bus, const PeerReport& report) {
   for (const auto& [id, entry] : report.entries) {
     Node* const node = bus.members.find(id.bytes());
     if (node == nullptr || !node->address.ip.empty()) continue;
-    node->address = {.ip = entry.host, .bus_port = entry.bus_port};
-    node->address.set_ports(bus.settings.has_tls, entry.port, 0);
+    node->address = bus.address_of(entry.host, entry.bus_port, entry.port);
     bus.changed();
   }
 }

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "cluster/slot_sets.h"
 
 namespace cobnut::cluster {
@@ -27,35 +29,34 @@ bool MemberLists::all_name(const NodeId& id) const {
 
 std::string write_membership(const MembershipRecord& record) {
   const bool seeks = record.stage == MembershipRecord::Stage::kSeeks;
-  std::string text = std::to_string(static_cast<int>(record.stage)) + ":" +
-                     (seeks ? "" : record.group.text()) + ":" + joined(record.replaced) + ":" +
-                     std::to_string(record.members.version.epoch) + ":" +
-                     std::to_string(record.members.version.serial);
+  std::string text = formatted("{}:{}:{}:{}:{}", static_cast<int>(record.stage),
+                               seeks ? "" : record.group.text(), joined(record.replaced),
+                               record.members.version.epoch, record.members.version.serial);
   for (const NodeIds& list : record.members.lists) text += ":" + joined(list);
   return text;
 }
 
 std::optional<MembershipRecord> read_membership(Bytes text) {
   using Stage = MembershipRecord::Stage;
-  const std::optional<uint64_t> stage = parse_uint(cut_field(&text, ':'));
+  const std::optional<uint64_t> stage = parse_uint(take_until(text, ':'));
   if (!stage || *stage > static_cast<uint64_t>(Stage::kFormed)) return std::nullopt;
   MembershipRecord record = {.stage = static_cast<Stage>(*stage)};
 
-  const Bytes group = cut_field(&text, ':');
+  const Bytes group = take_until(text, ':');
   if (record.stage == Stage::kSeeks ? !group.empty() : !is_node_id(group)) return std::nullopt;
   record.group = NodeId(group);
-  if (!read_ids(cut_field(&text, ':'), &record.replaced) ||
+  if (!read_ids(take_until(text, ':'), &record.replaced) ||
       record.replaced.size() > MembershipRecord::kReplacedMax)
     return std::nullopt;
 
-  const std::optional<uint64_t> epoch = parse_uint(cut_field(&text, ':'));
-  const std::optional<uint64_t> serial = parse_uint(cut_field(&text, ':'));
+  const std::optional<uint64_t> epoch = parse_uint(take_until(text, ':'));
+  const std::optional<uint64_t> serial = parse_uint(take_until(text, ':'));
   if (!epoch || !serial) return std::nullopt;
   record.members.version = {*epoch, *serial};
   std::vector<NodeIds>& lists = record.members.lists;
   while (!text.empty()) {
     if (lists.size() == Roster::kListsMax) return std::nullopt;
-    if (!read_ids(cut_field(&text, ':'), &lists.emplace_back()) || lists.back().empty())
+    if (!read_ids(take_until(text, ':'), &lists.emplace_back()) || lists.back().empty())
       return std::nullopt;
   }
   if (lists.empty() == record.is_formed()) return std::nullopt;

@@ -151,8 +151,8 @@ void take_peer_report(BusContext& bus, LinkId link, const BusMessage& header, Pe
   peer->heard_ms = peer->attempt_ms;
   peer->id = id;
   peer->master = master;
-  peer->address = {.ip = peer->entry.host, .bus_port = peer->entry.bus_port};
-  peer->address.set_ports(bus.settings.has_tls, peer->entry.port, header.other_port);
+  peer->address =
+      bus.address_of(peer->entry.host, peer->entry.bus_port, peer->entry.port, header.other_port);
   peer->report = std::move(report);
   take_link_address(bus, *peer);
 }

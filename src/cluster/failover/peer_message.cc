@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "cluster/bus_message.h"
-#include "cluster/failover/announcement.h"
 #include "cluster/nodes_text.h"
 #include "cluster/slot_sets.h"
 
@@ -14,6 +15,7 @@ namespace {
 
 constexpr Bytes kPeerModule("COBNUT\0\3", 8);
 constexpr size_t kPeerMessageBytesMax = 64 << 10;
+constexpr Bytes kAnnouncementStart = "announce=";
 constexpr Bytes kMissedStart = "missed=", kUnreachedStart = "unreached=", kSteadyStart = "steady=";
 
 constexpr bool PeerReport::*kReportFlags[] = {&PeerReport::loads,
@@ -33,18 +35,17 @@ std::string write_report(const PeerReport& report) {
   uint64_t flags = 0;
   for (size_t i = 0; i < std::size(kReportFlags); i++)
     flags |= uint64_t{report.*kReportFlags[i]} << i;
-  std::string text = write_membership(report.membership) + " " + report.peers + " " +
-                     std::to_string(flags) + " " + std::to_string(report.promise) + " " +
-                     report.history + " " + std::to_string(report.offset) + " " +
-                     std::to_string(report.sentinel_port) + " " +
-                     std::to_string(report.master_port) + " " + report.token + " ";
+  std::string text = formatted("{} {} {} {} {} {} {} {} {} ", write_membership(report.membership),
+                               report.peers, flags, report.promise, report.history, report.offset,
+                               report.sentinel_port, report.master_port, report.token);
   for (const auto& [name, checksum] : report.fingerprints)
-    text += name + "=" + std::to_string(checksum) + ",";
+    text += formatted("{}={},", name, checksum);
   text += " ";
   for (const auto& [id, entry] : report.entries) text += id.text() + "=" + entry_text(entry) + ",";
-  text += " " + write_announcement(report.announced) + " " + std::string(kMissedStart);
-  for (const auto& [id, ms] : report.missed_ports)
-    text += id.text() + "=" + std::to_string(ms) + ",";
+  const AnnouncedAddress& announced = report.announced;
+  text += formatted(" {}{},{},{},{} {}", kAnnouncementStart, announced.is_hidden ? 1 : 0,
+                    announced.port, announced.tls_port, announced.host, kMissedStart);
+  for (const auto& [id, ms] : report.missed_ports) text += formatted("{}={},", id.text(), ms);
   text += " " + std::string(kUnreachedStart);
   for (const NodeId& id : report.unreached) text += id.text() + ",";
   text += " " + std::string(kSteadyStart);
@@ -55,8 +56,8 @@ std::string write_report(const PeerReport& report) {
 // The names reach the server log and INFO.
 bool read_fingerprints(Bytes text, std::map<std::string, uint64_t>* fingerprints) {
   while (!text.empty()) {
-    const Bytes name = cut_field(&text, '=');
-    const std::optional<uint64_t> checksum = parse_uint(cut_field(&text, ','));
+    const Bytes name = take_until(text, '=');
+    const std::optional<uint64_t> checksum = parse_uint(take_until(text, ','));
     if (!checksum || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != Bytes::npos)
       return false;
     fingerprints->emplace(name, *checksum);
@@ -67,12 +68,12 @@ bool read_fingerprints(Bytes text, std::map<std::string, uint64_t>* fingerprints
 // A host reaches nodes.conf, the server log and clients. An IPv6 address has no brackets here.
 bool read_entries(Bytes text, std::map<NodeId, Seed>* entries) {
   while (!text.empty()) {
-    const Bytes id = cut_field(&text, '=');
-    const Bytes place = cut_field(&text, '@');
+    const Bytes id = take_until(text, '=');
+    const Bytes place = take_until(text, '@');
     const Bytes host = place.substr(0, place.rfind(':'));
     const uint64_t port =
         parse_uint(place.substr(std::min(place.size(), host.size() + 1))).value_or(0);
-    const uint64_t bus_port = parse_uint(cut_field(&text, ',')).value_or(0);
+    const uint64_t bus_port = parse_uint(take_until(text, ',')).value_or(0);
     if (!is_node_id(id) || host.empty() || !is_host_text(host) || port == 0 || bus_port == 0 ||
         std::max(port, bus_port) > UINT16_MAX)
       return false;
@@ -85,29 +86,42 @@ bool read_entries(Bytes text, std::map<NodeId, Seed>* entries) {
 // Returns the rest of the word that has this start. It is optional, so its readers only leave out
 // a malformed entry.
 Bytes list_after(Bytes start, Bytes words) {
-  while (!words.empty() && !words.starts_with(start)) cut_field(&words, ' ');
-  return words.empty() ? words : cut_field(&words, ' ').substr(start.size());
+  while (!words.empty() && !words.starts_with(start)) take_until(words, ' ');
+  return words.empty() ? words : take_until(words, ' ').substr(start.size());
+}
+
+// If the word is missing or malformed, nothing is announced.
+AnnouncedAddress read_announcement(Bytes words) {
+  Bytes fields = list_after(kAnnouncementStart, words);
+  const bool is_hidden = take_until(fields, ',') == "1";
+  const uint64_t port = parse_uint(take_until(fields, ',')).value_or(UINT64_MAX);
+  const uint64_t tls_port = parse_uint(take_until(fields, ',')).value_or(UINT64_MAX);
+  if (port > UINT16_MAX || tls_port > UINT16_MAX || !is_host_text(fields)) return {};
+  return {.host = std::string(fields),
+          .port = static_cast<uint16_t>(port),
+          .tls_port = static_cast<uint16_t>(tls_port),
+          .is_hidden = is_hidden};
 }
 
 NodeIds read_ids_after(Bytes start, Bytes words) {
   NodeIds ids;
   for (Bytes list = list_after(start, words); !list.empty();)
-    if (const Bytes id = cut_field(&list, ','); is_node_id(id)) add_once(ids, NodeId(id));
+    if (const Bytes id = take_until(list, ','); is_node_id(id)) add_once(ids, NodeId(id));
   return ids;
 }
 
 std::map<NodeId, int64_t> read_missed_ports(Bytes words) {
   std::map<NodeId, int64_t> missed;
   for (Bytes list = list_after(kMissedStart, words); !list.empty();) {
-    const Bytes id = cut_field(&list, '=');
-    const uint64_t ms = parse_uint(cut_field(&list, ',')).value_or(UINT64_MAX);
+    const Bytes id = take_until(list, '=');
+    const uint64_t ms = parse_uint(take_until(list, ',')).value_or(UINT64_MAX);
     if (is_node_id(id) && ms <= INT64_MAX) missed[NodeId(id)] = static_cast<int64_t>(ms);
   }
   return missed;
 }
 
 std::optional<PeerReport> read_report(Bytes text) {
-  const auto word = [&] { return cut_field(&text, ' '); };
+  const auto word = [&] { return take_until(text, ' '); };
   bool is_valid = true;
   const auto number = [&](uint64_t most) {
     const std::optional<uint64_t> value = parse_uint(word());
@@ -140,7 +154,7 @@ std::optional<PeerReport> read_report(Bytes text) {
 }  // namespace
 
 std::string entry_text(const Seed& entry) {
-  return entry.host + ":" + std::to_string(entry.port) + "@" + std::to_string(entry.bus_port);
+  return formatted("{}:{}@{}", entry.host, entry.port, entry.bus_port);
 }
 
 std::string write_peer_message(const PeerMessage& message) {

@@ -9,7 +9,8 @@
 //   fingerprints entries
 //
 // The last two are lists of the form "name=checksum," and "id=host:port@bus-port,".
-// Version 0.7.0 adds an announcement (announcement.h), and "missed=" with a list of "id=ms,".
+// Version 0.7.0 adds "announce=HIDDEN,PORT,TLS-PORT,HOST", where HIDDEN is 0 or 1, and
+// "missed=" with a list of "id=ms,".
 //
 // Bit i of the flags is entry i of kReportFlags. A reader ignores further words and bits.
 #pragma once
@@ -52,7 +53,7 @@ struct PeerReport {
   // Gives the address of each node of the sender's group. The sender fills it only while the
   // failover-peers of some member may lack a node.
   std::map<NodeId, Seed> entries;
-  AnnouncedAddress announced;  // a further word (announcement.h)
+  AnnouncedAddress announced;
   // Says for how many milliseconds the sender has missed a port of each node (ports.h).
   std::map<NodeId, int64_t> missed_ports;
   NodeIds unreached;  // These members have not answered the sender for the node timeout.

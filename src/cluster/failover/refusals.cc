@@ -10,6 +10,15 @@
 namespace cobnut::cluster {
 namespace {
 
+constexpr size_t kFailedLoginsOfRisk = 2;  // A single one may have timed out on a busy machine.
+
+// Returns true if a member of the group is at this entry, as far as this node knows.
+bool leads_to_member(const BusContext& bus, const Peer& peer) {
+  return std::ranges::any_of(bus.members.all(), [&](const auto& node) {
+    return peer.is_at(node->address) && bus.failover.membership.members.any_names(node->id);
+  });
+}
+
 // A server that has returned empty answers under a new id, so it does not count for the member
 // whose address it has. An entry that was not tried yet may be about to refuse.
 bool may_be_running(const BusContext& bus, const Node& member) {
@@ -31,6 +40,16 @@ std::string sign_of_life(const BusContext& bus) {
   return refusals.empty() ? "Most members answer, or have not been tried yet" : refusals;
 }
 
+std::string own_login_risk(const BusContext& bus) {
+  if (std::string refusals = describe_refusals(bus); !refusals.empty()) return refusals;
+  const std::string closed = labels_of(bus, [&](const Peer& peer) {
+    return peer.answers && peer.failed_logins >= kFailedLoginsOfRisk && leads_to_member(bus, peer);
+  });
+  if (closed.empty()) return {};
+  return "This member cannot open a new link to " + closed +
+         ", although an old one works. Check the firewall, and bind there";
+}
+
 }  // namespace
 
 void take_login_result(BusContext& bus, const input::LoginEnded& login) {
@@ -40,12 +59,6 @@ void take_login_result(BusContext& bus, const input::LoginEnded& login) {
     peer.login_refusal = login.refusal;
     peer.failed_logins = login.is_accepted ? 0 : peer.failed_logins + 1;
   }
-}
-
-bool leads_to_member(const BusContext& bus, const Peer& peer) {
-  return std::ranges::any_of(bus.members.all(), [&](const auto& node) {
-    return peer.is_at(node->address) && bus.failover.membership.members.any_names(node->id);
-  });
 }
 
 // The sentence has only the first reason, because the peers mostly share it.
@@ -70,6 +83,18 @@ Status check_takeover(const BusContext& bus, const admin_request::FoundGroup& re
   if (sign.empty()) return Ok{};
   return Error{"The group may still be alive. " + sign +
                ". FAILOVER TAKEOVER FORCE goes ahead, and loses the writes that this member lacks"};
+}
+
+bool lacks_login(const BusContext& bus) { return !own_login_risk(bus).empty(); }
+
+std::string login_risk(const BusContext& bus) {
+  if (std::string own = own_login_risk(bus); !own.empty()) return own;
+  const std::string others = labels_of(bus, [&](const Peer& peer) {
+    return peer.answers && peer.report.lacks_login && peer.id != bus.myself().id &&
+           bus.failover.membership.members.any_names(peer.id);
+  });
+  if (others.empty()) return {};
+  return "A new login of " + others + " at another member fails. INFO failover there says why";
 }
 
 }  // namespace cobnut::cluster

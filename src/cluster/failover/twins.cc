@@ -30,12 +30,10 @@ bool has_twin(const Peer& peer) { return peer.twin.has_value(); }
 
 // The twin with the greater claim keeps the id. The group may have counted the votes
 // and acknowledgements of a process that has known a master, so that process comes first. No claim
-// ever falls, so an old report cannot make both twins yield. Version 0.6.0 shows only
-// `knows_master`.
+// ever falls, so an old report cannot make both twins yield.
 bool has_better_claim(const BusContext& bus, const PeerReport& twin) {
   const OwnIdentity& own = bus.failover.identity;
-  return std::tuple(twin.membership.is_formed(), twin.has_known_master || twin.knows_master,
-                    twin.is_at_saved_entry,
+  return std::tuple(twin.membership.is_formed(), twin.has_known_master, twin.is_at_saved_entry,
                     twin.token) > std::tuple(bus.failover.is_formed(), own.has_known_master,
                                              own.is_at_saved_entry, bus.settings.failover.token);
 }

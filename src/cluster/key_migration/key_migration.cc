@@ -25,7 +25,7 @@
 #include "rdb/dump_memory.h"
 #include "rdb/format.h"
 #include "server_state/cluster_errors.h"
-#include "server_state/mirror.h"
+#include "server_state/stores.h"
 #include "shard/sequencer.h"
 
 namespace cobnut {
@@ -142,7 +142,7 @@ class Transfer {
   // to end, since they must begin again if they lose a row (F20).
   void leave_rows_to_target() {
     constexpr int64_t kQueriesMostMs = 1000;
-    if (!server_.cluster.shows_slots() || !server_.stores.follow_some()) return;
+    if (!server_.cluster.shows_slots() || !server_.maps.any_followed()) return;
     bool was_held = false;
     for (const auto& [shard, keys] : wanted_) {
       with_shard(server_, shard, [&, &keys = keys] {
@@ -218,9 +218,8 @@ class Transfer {
     if (const BlockingLink::Opening opening = link_.open(migration_.to); opening != kDone)
       return fail(opening == kRefused && !migration_.to.tls ? err::kMigrateWrite
                                                             : err::kMigrateConnect);
-    std::vector<Bytes> auth = {"AUTH"};
-    auth.insert(auth.end(), migration_.login.begin(), migration_.login.end());
-    if (!migration_.login.empty() && !ask(auth)) return false;
+    const std::vector<std::string>& auth = migration_.login.request();
+    if (!auth.empty() && !ask(std::vector<Bytes>(auth.begin(), auth.end()))) return false;
     if (link_.db != migration_.target_db && !ask({"SELECT", std::to_string(migration_.target_db)}))
       return false;
     link_.db = migration_.target_db;
@@ -352,7 +351,7 @@ class Transfer {
     if (migration_.copies) return {};
     with_shard(server_, shard, [&] {
       std::erase_if(keys, [&](const Key& key) {
-        const Store* const store = server_.stores.of_key(migration_.db, key.bytes);
+        const Store* const store = server_.maps.store_of_key(migration_.db, key.bytes);
         return store == nullptr || !store->writes() ||
                server_.cluster.slots.state(slot_of(key.position)) != SlotState::kMigrating;
       });

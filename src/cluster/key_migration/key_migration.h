@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "io/connect.h"
+#include "peer/login.h"
 
 namespace cobnut {
 
@@ -29,7 +30,7 @@ struct KeyMigration {
   };
 
   ConnectOptions to;
-  std::vector<std::string> login;  // the arguments of AUTH, or empty if no AUTH is sent
+  Login login;
   int db = 0;
   int64_t target_db = 0;
   std::vector<std::string> keys;

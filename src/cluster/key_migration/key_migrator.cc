@@ -25,14 +25,6 @@ constexpr std::chrono::milliseconds kBreak{1};
 
 }  // namespace
 
-std::vector<std::string> login_of_node(const Options& options) {
-  const std::string& password =
-      options.masterauth.empty() ? options.requirepass : options.masterauth;
-  if (password.empty()) return {};
-  if (options.masteruser.empty()) return {password};
-  return {options.masteruser, password};
-}
-
 KeyMigrator::KeyMigrator(Server& server) : server_(server) { server.cluster.migrator = this; }
 
 Status KeyMigrator::wake() {
@@ -53,12 +45,12 @@ void KeyMigrator::send_strays(uint16_t slot) {
   const Options& options = server_.options.current();
   const MutexLock lock(mutex_);
   strays_[slot] = {.to = {.from = options.bind_source_addr, .timeout_ms = kStrayTimeoutMs},
-                   .login = login_of_node(options),
+                   .login = login_at_nodes(options),
                    .if_exists = KeyMigration::IfExists::kKeepsTarget,
                    .role_epoch = server_.replication.role_epoch.load()};
   strays_due_ms_ = 0;
   if (const Status woken = wake(); !woken.ok())
-    log::warning("cluster", "keys of slot %d stay on this node: %s", slot, woken.error().c_str());
+    log::warning("cluster", "keys of slot {} stay on this node: {}", slot, woken.error());
 }
 
 bool KeyMigrator::has_strays() {
@@ -134,8 +126,8 @@ void KeyMigrator::retry_strays() {
     if (!sent.ok() && monotonic_clock_ms() >= warns_from_ms_) {
       warns_from_ms_ = monotonic_clock_ms() + kWarnEveryMs;
       log::warning("cluster",
-                   "keys of slot %d are still here, and will be sent to its new owner again: %s",
-                   slot, printable(sent.error()).c_str());
+                   "keys of slot {} are still here, and will be sent to its new owner again: {}",
+                   slot, printable(sent.error()));
     }
     lock.lock();
     at = sent.ok() ? strays_.erase(at) : std::next(at);
@@ -164,7 +156,7 @@ Status KeyMigrator::send_strays_now(uint16_t slot, KeyMigration migration) {
     migration.to.port = owner->port_for(migration.to.tls != nullptr);
     if (const KeyMigrationResult end = run(migration); !end.error.empty()) return Error{end.error};
   }
-  log::warning("cluster", "keys that were left in slot %d are lost: this node is a replica now",
+  log::warning("cluster", "keys that were left in slot {} are lost: this node is a replica now",
                slot);
   return Ok{};
 }

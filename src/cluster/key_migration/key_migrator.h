@@ -19,16 +19,10 @@
 
 namespace cobnut {
 
-// Returns the arguments of AUTH with which this node logs in at other nodes, as it would at its
-// master. The result is empty if there is no password.
-std::vector<std::string> login_of_node(const Options& options);
-
 class KeyMigrator {
  public:
   explicit KeyMigrator(Server& server);  // registers itself with the server
   ~KeyMigrator() { end(); }
-  KeyMigrator(const KeyMigrator&) = delete;
-  KeyMigrator& operator=(const KeyMigrator&) = delete;
 
   // submit() queues a migration. It calls `done` exactly once, on any thread.
   using Done = std::function<void(const KeyMigrationResult&)>;

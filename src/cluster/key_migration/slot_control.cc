@@ -15,6 +15,7 @@
 #include "executor/stats/slot_usage.h"
 #include "executor/stores/outbox_records.h"
 #include "keyspace/scopes.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {

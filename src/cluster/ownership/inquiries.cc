@@ -10,6 +10,23 @@ namespace {
 
 constexpr int64_t kInquireAgainMs = 200;
 
+constexpr Bytes kInquiryModule("COBNUT\0\2", 8);
+constexpr size_t kInquiryBytes = sizeof(uint64_t);
+constexpr size_t kStatementBytes = kInquiryBytes + sizeof(int64_t) + 2 * kSlotMapBytes;
+
+void put_slots(std::string& to, const SlotSet& slots) {
+  std::string map(kSlotMapBytes, '\0');
+  for_each_slot(slots, [&](uint16_t slot) { add_slot(map, slot); });
+  to += map;
+}
+
+SlotSet take_slot_map(Bytes& from) {
+  SlotSet slots;
+  for_each_slot(from, [&](uint16_t slot) { slots.set(slot); });
+  from.remove_prefix(kSlotMapBytes);
+  return slots;
+}
+
 void send_inquiry(BusContext& bus, const Node& to, const Inquiry& inquiry) {
   send(bus, to, own_message(bus, MessageType::kModule, write_inquiry(inquiry)));
 }
@@ -30,15 +47,15 @@ Statement own_statement(const BusContext& bus) {
 }
 
 // Looks at the slots that this replica set has offered to others, and that the node table now shows
-// with another owner. Returns the owners that can be asked to confirm that they took them. An older
-// Cobnut or another kind of server cannot be asked, so its slots are recorded as lost at once.
+// with another owner. Returns the owners that can be asked to confirm that they took them. Another
+// kind of server cannot be asked, so its slots are recorded as lost at once.
 std::set<const Node*> takers_of_given_slots(BusContext& bus) {
   std::set<const Node*> takers;
   record_loss(bus, slots_where(bus.ownership.record.given, [&](uint16_t slot) {
                 const Node* const owner = bus.slots.owner(slot);
                 if (owner == nullptr || owner == &bus.myself()) return false;
                 if (owner->keeps_records()) takers.insert(owner);
-                return owner->predates_records() || owner->make == Node::Make::kOther;
+                return owner->make == Node::Make::kOther;
               }));
   return takers;
 }
@@ -72,6 +89,31 @@ bool outranks(const BusContext& bus, const Node& rival, const Statement& stateme
 }
 
 }  // namespace
+
+std::string write_inquiry(const Inquiry& inquiry) {
+  std::string data(kInquiryModule);
+  put_number(data, inquiry.statement ? kStatementBytes : kInquiryBytes, 4);
+  put_number(data, inquiry.statement ? 1 : 0, 1);
+  put_number(data, inquiry.number, 8);
+  if (!inquiry.statement) return data;
+  put_number(data, inquiry.statement->gained_ms, 8);
+  put_slots(data, inquiry.statement->held);
+  put_slots(data, inquiry.statement->given);
+  return data;
+}
+
+std::optional<Inquiry> read_inquiry(Bytes data) {
+  if (data.size() < kModuleHeadBytes || !data.starts_with(kInquiryModule)) return std::nullopt;
+  data.remove_prefix(kModuleHeadBytes - 1);
+  const uint64_t kind = take_number(data, 1);
+  if (kind > 1 || data.size() < (kind == 1 ? kStatementBytes : kInquiryBytes)) return std::nullopt;
+  Inquiry inquiry = {.number = take_number(data, 8)};
+  if (kind == 0) return inquiry;
+  inquiry.statement = {.gained_ms = static_cast<int64_t>(take_number(data, 8)),
+                       .held = take_slot_map(data),
+                       .given = take_slot_map(data)};
+  return inquiry;
+}
 
 bool leads(const BusContext& bus) {
   const CopyState& copy = bus.copy;
@@ -140,7 +182,7 @@ void Inquiries::ask(BusContext& bus) {
     // While this master waits, other nodes follow the rival's claim. So after a node timeout it
     // takes a higher epoch. If that was wrong, a later statement still corrects it.
     const bool is_silent = bus.copy.is_ruled && bus.since(sent.began_ms) >= bus.timeout_ms();
-    if (is_rival && (node->predates_records() || is_silent)) {
+    if (is_rival && is_silent) {
       state.wants_epoch = true;
       is_rival = false;
     }

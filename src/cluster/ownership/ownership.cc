@@ -2,7 +2,6 @@
 
 #include "base/assert.h"
 #include "cluster/backups/own_replica_set.h"
-#include "cluster/backups/stored_roster.h"
 #include "cluster/ownership/slot_changes.h"
 
 namespace cobnut::cluster {
@@ -125,8 +124,8 @@ void Ownership::advance(BusContext& bus) {
   inquiries_.answer(bus);
 }
 
-// A master of an older version does not update the record. That shows when the roster has a later
-// epoch than the record. After a start without backups, the open slots come from nodes.conf.
+// In the data of an early release, the record may be out of date. The roster then has a later epoch
+// than the record. After a start without backups, the open slots come from nodes.conf.
 void Ownership::read_record(BusContext& bus, Origin origin) {
   is_master_ = true;
   const CopyInfo& info = bus.replication.copy;

@@ -87,13 +87,10 @@ void claim_held_slots(BusContext& bus) {
   bus.changed();
 }
 
-// Redis and Valkey decide by epochs alone, so their claims win. A Cobnut node without a SlotRecord
-// cannot confirm its claim, so it wins only a slot that an operator is migrating.
+// Redis and Valkey decide by epochs alone, so their claims win.
 bool defends(const BusContext& bus, uint16_t slot, const Node& claimer) {
-  if (!bus.ownership.record.held[slot] || claimer.replica_set == bus.myself().replica_set ||
-      claimer.make == Node::Make::kOther || !bus.settings.keeps(Safeguard::kHeldSlots))
-    return false;
-  return !claimer.predates_records() || !bus.slots.is_migrating(slot);
+  return bus.ownership.record.held[slot] && claimer.replica_set != bus.myself().replica_set &&
+         claimer.make != Node::Make::kOther && bus.settings.keeps(Safeguard::kHeldSlots);
 }
 
 }  // namespace cobnut::cluster

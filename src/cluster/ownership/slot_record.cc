@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
+#include "base/text.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -16,7 +18,7 @@ constexpr std::pair<Bytes, SlotsByPeer SlotRecord::*> kSetsByPeer[] = {
 
 // A word with an unknown name is skipped, so that a later version may add new ones.
 bool read_slot_set(Bytes word, SlotRecord& record) {
-  const Bytes name = cut_field(&word, '=');
+  const Bytes name = take_until(word, '=');
   for (const auto& [known, member] : kPlainSets) {
     if (name != known) continue;
     const std::optional<SlotSet> slots = read_ranges(word, ',');
@@ -25,7 +27,7 @@ bool read_slot_set(Bytes word, SlotRecord& record) {
   }
   for (const auto& [known, member] : kSetsByPeer) {
     if (name != known) continue;
-    const Bytes peer = cut_field(&word, ':');
+    const Bytes peer = take_until(word, ':');
     const std::optional<SlotSet> slots = read_ranges(word, ',');
     if (!slots || !is_node_id(peer) || (record.*member).size() == SlotRecord::kPeersMax)
       return false;
@@ -57,11 +59,10 @@ void remove_slots(SlotsByPeer& by_peer, const SlotSet& slots) {
 }
 
 std::string write_slot_record(const SlotRecord& record) {
-  std::string text = record.replica_set.text() + " " + std::to_string(record.term) + " " +
-                     to_text(record.gained_ms);
+  std::string text =
+      formatted("{} {} {}", record.replica_set.text(), record.term, record.gained_ms);
   for (const auto& [name, member] : kPlainSets) {
-    if ((record.*member).any())
-      text += " " + std::string(name) + "=" + ranges_text(record.*member, ',');
+    if ((record.*member).any()) text += formatted(" {}={}", name, ranges_text(record.*member, ','));
   }
   for (const auto& [name, member] : kSetsByPeer) {
     for (const auto& [peer, slots] : record.*member)
@@ -71,13 +72,13 @@ std::string write_slot_record(const SlotRecord& record) {
 }
 
 std::optional<SlotRecord> read_slot_record(Bytes text) {
-  const Bytes replica_set = cut_field(&text, ' ');
-  const std::optional<uint64_t> term = parse_uint(cut_field(&text, ' '));
-  const std::optional<int64_t> gained_ms = parse_int(cut_field(&text, ' '));
+  const Bytes replica_set = take_until(text, ' ');
+  const std::optional<uint64_t> term = parse_uint(take_until(text, ' '));
+  const std::optional<int64_t> gained_ms = parse_int(take_until(text, ' '));
   if (!is_node_id(replica_set) || !term || !gained_ms) return std::nullopt;
   SlotRecord record = {.replica_set = NodeId(replica_set), .term = *term, .gained_ms = *gained_ms};
   while (!text.empty())
-    if (!read_slot_set(cut_field(&text, ' '), record)) return std::nullopt;
+    if (!read_slot_set(take_until(text, ' '), record)) return std::nullopt;
   const bool overlaps =
       (record.held & (record.given | record.gone)).any() || (record.given & record.gone).any();
   if (overlaps || (slots_in(record.arrived) & ~record.held).any()) return std::nullopt;

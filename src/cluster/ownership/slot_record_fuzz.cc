@@ -1,5 +1,5 @@
 // Checks that a slot record or an inquiry is either refused, or survives writing and reading again.
-#include "cluster/ownership/inquiry.h"
+#include "cluster/ownership/inquiries.h"
 #include "cluster/ownership/slot_record.h"
 #include "cluster/testing/test_fuzzing.h"
 

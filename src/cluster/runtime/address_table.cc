@@ -50,14 +50,14 @@ std::vector<LinkId> AddressTable::follow(const GroupView& view, int64_t now_ms) 
       return peer->host == link.name && peer->bus_port == link.bus_port && peer->ip == link.ip;
     };
     if (std::ranges::none_of(staying, is_its_peer)) {
-      log::info("failover", "the name %s no longer leads to %s, so the bus connects to it again",
-                link.name.c_str(), link.ip.c_str());
+      log::info("failover", "the name {} no longer leads to {}, so the bus connects to it again",
+                link.name, link.ip);
       leaving.push_back(each.first);
     } else if (!std::exchange(link.has_warned, true)) {
       log::warning("failover",
-                   "the name %s no longer leads to %s, but a member still answers there. The bus "
+                   "the name {} no longer leads to {}, but a member still answers there. The bus "
                    "stays with that member until it stops. Check DNS",
-                   link.name.c_str(), link.ip.c_str());
+                   link.name, link.ip);
     }
   }
   for (const LinkId link : leaving) links_.erase(link);

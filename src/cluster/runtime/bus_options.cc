@@ -5,10 +5,12 @@
 #include "acl/user.h"
 #include "base/numbers.h"
 #include "base/random.h"
-#include "cluster/failover/announcement.h"
+#include "base/text.h"
+#include "cluster/nodes_text.h"
 #include "config/failover_options.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
+#include "peer/login.h"
 #include "rdb/crc64.h"
 
 namespace cobnut::cluster {
@@ -21,6 +23,16 @@ constexpr int64_t kTimeMax = INT32_MAX;
 
 uint16_t announced(int64_t option, int64_t real) {
   return static_cast<uint16_t>(option != 0 ? option : real);
+}
+
+// As in replication, the announced port stands for the kind of port that replicas use.
+AnnouncedAddress announcement_of(const Options& options) {
+  AnnouncedAddress announced = {.is_hidden = !options.replica_announced};
+  if (is_host_text(options.replica_announce_ip)) announced.host = options.replica_announce_ip;
+  const bool is_tls = options.tls_replication || options.port == 0;
+  (is_tls ? announced.tls_port : announced.port) =
+      static_cast<uint16_t>(options.replica_announce_port);
+  return announced;
 }
 
 FailoverSettings failover_settings_of(const Options& options) {
@@ -44,13 +56,12 @@ FailoverSettings failover_settings_of(const Options& options) {
 // Without a password, replication sends no AUTH and so acts as the default user. The bus does too.
 LoginRules login_rules_of(const Options& options) {
   if (options.cluster_enabled) return {};
-  const Bytes password = master_password(options);
-  const bool is_default = password.empty() || options.masteruser.empty();
+  const Login login = login_at_master(options);
   Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);  // checked when it was set
   return {.is_required = true,
           .is_protected = options.protected_mode,
-          .user = is_default ? std::string(acl::kDefaultUser) : options.masteruser,
-          .password_hash = acl::password_hash(password),
+          .user = std::string(login.user()),
+          .password_hash = acl::password_hash(login.password()),
           .peers = std::move(*peers)};
 }
 

@@ -73,7 +73,7 @@ void BusSockets::on_accept(int fd, Transport) {
   }
   ::close(fd);
   if (ip.empty() || !may_warn()) return;
-  log::warning("cluster", "the bus refuses %s: %s links=%zu", ip.c_str(),
+  log::warning("cluster", "the bus refuses {}: {} links={}", ip,
                fits ? "it has too many links" : "no file descriptor is left, see ulimit -n",
                links_.size());
 }
@@ -89,7 +89,7 @@ void BusSockets::close_oldest_silent() {
 }
 
 void BusSockets::on_accept_error(int error) {
-  if (may_warn()) log::warning("cluster", "the bus cannot accept a link: %s", strerror(error));
+  if (may_warn()) log::warning("cluster", "the bus cannot accept a link: {}", strerror(error));
 }
 
 // Peers must not be able to fill the log.
@@ -143,7 +143,7 @@ void BusSockets::add_outgoing(const action::Connect& to, Result<int> fd) {
     return add(to.link, with_tls_to(host, *fd, tls_.get().cluster), true,
                guard_.call(host, to.bus_port));
   }
-  log::debug("cluster", "no link to %s:%d: %s", to.ip.c_str(), to.bus_port, fd.error().c_str());
+  log::debug("cluster", "no link to {}:{}: {}", to.ip, to.bus_port, fd.error());
   tell_login(to.link, false);
   calls_.erase(to.link);
   state_.step(input::Closed{to.link});
@@ -198,8 +198,8 @@ void BusSockets::on_broken(BusLink& link, const char* why) {
   } else {
     // TLS errors and forged messages are worth a warning: a wrong certificate will not fix itself.
     const bool matters = Bytes(why).starts_with("TLS") || Bytes(why) == BusLink::kForgedMessage;
-    (matters && may_warn() ? log::warning : log::debug)("cluster", "the link with %s is closed: %s",
-                                                        link.peer_address().c_str(), why);
+    log::at_level(matters && may_warn() ? log::Level::kWarning : log::Level::kDebug, "cluster",
+                  "the link with {} is closed: {}", link.peer_address(), why);
   }
   if (link.is_unanswered()) {
     const action::Connect& to = calls_.at(link.id());
@@ -246,7 +246,7 @@ bool BusSockets::take(BusLink& link, Bytes raw) {
   const ReadError error = read_message(raw, &message);
   if (error == ReadError::kNotABus) link.fail("the peer is not a cluster node");
   if (error == ReadError::kBroken && may_warn())
-    log::warning("cluster", "skipped a malformed message from %s", link.peer_address().c_str());
+    log::warning("cluster", "skipped a malformed message from {}", link.peer_address());
   if (error != ReadError::kNone) return true;
   const bool publishes =
       message.type == MessageType::kPublish || message.type == MessageType::kPublishShard;
@@ -275,10 +275,10 @@ void BusSockets::send(std::span<const action::Send> sends) {
 
 void BusSockets::check_queue(BusLink& link) {
   if (link.is_closing() || link.queued_bytes() <= rules_.queued_bytes_max) return;
-  log::warning("cluster",
-               "the link with %s is closed, because %zu bytes wait for it: see "
-               "cluster-link-sendbuf-limit",
-               link.peer_address().c_str(), link.queued_bytes());
+  log::warning(
+      "cluster",
+      "the link with {} is closed, because {} bytes wait for it: see cluster-link-sendbuf-limit",
+      link.peer_address(), link.queued_bytes());
   overflows_++;
   link.fail("its queue is too long");
 }

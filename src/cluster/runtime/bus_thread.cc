@@ -11,6 +11,7 @@
 #include "cluster/key_migration/slot_control.h"
 #include "executor/locks/shard_guard.h"
 #include "replication/replicator.h"
+#include "server_state/stores.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -20,14 +21,6 @@ constexpr std::chrono::milliseconds kPoll{1};
 // delays it.
 constexpr int64_t kHandoverSlackMs = 1000;
 constexpr int64_t kSavePatienceMsMin = 500;
-
-void write_log(const action::Log& line) {
-  const auto write = line.level == log::Level::kDebug     ? log::debug
-                     : line.level == log::Level::kVerbose ? log::verbose
-                     : line.level == log::Level::kNotice  ? log::info
-                                                          : log::warning;
-  write("cluster", "%s", line.text.c_str());
-}
 
 Status check_mode(const ClusterView& saved, const Options& options) {
   if (saved.failover.empty() != options.has_failover_group()) return Ok{};
@@ -40,7 +33,7 @@ Status check_mode(const ClusterView& saved, const Options& options) {
 
 // Ends the process at once. The data have not changed, so no orderly shutdown is needed.
 [[noreturn]] void end_process(const std::string& reason) {
-  log::warning("cluster", "this server stops: %s", reason.c_str());
+  log::warning("cluster", "this server stops: {}", reason);
   _exit(1);
 }
 
@@ -60,8 +53,7 @@ Result<std::unique_ptr<BusThread>> BusThread::open(Server& server,
       new BusThread(server, replicator, options, std::move(file), saved ? &*saved : nullptr));
   RETURN_IF_ERROR(bus->secret_.follow(options));
   if (const Status listens = bus->sockets_.listen(options); !listens.ok()) {
-    log::warning("cluster", "Failed listening on port %lld (cluster), aborting.",
-                 static_cast<long long>(bus->bus_port_));
+    log::warning("cluster", "Failed listening on port {} (cluster), aborting.", bus->bus_port_);
     return Error{listens.error()};
   }
   if (options.has_failover_group()) {
@@ -169,7 +161,7 @@ void BusThread::stop(bool is_stored) {
     if (is_stored && !state_.view()->copy.replica_set_id.empty()) {
       state_.step(input::End{});
       const Status saved = file_->save(*state_.newest_view());
-      if (!saved.ok()) log::warning("cluster", "%s", saved.error().c_str());
+      if (!saved.ok()) log::warning("cluster", "{}", saved.error());
     }
   } else {  // the start has failed, but it may have opened links
     sockets_.stop();
@@ -351,13 +343,13 @@ Status BusThread::perform(const BusWork& work) {
 }
 
 void BusThread::perform_at_once(const Actions& actions) {
-  for (const action::Log& line : actions.logs) write_log(line);
+  for (const action::Log& line : actions.logs)
+    log::at_level(line.level, "cluster", "{}", line.text);
   if (!actions.refusal.empty()) end_process(actions.refusal);
   if (actions.group) {
     group_.publish(actions.group);
     sockets_.follow_names(*actions.group);
-    copy_.set_fitness(actions.fitness, monotonic_clock_ms());
-    copy_.set_equal_replicas(actions.has_equal_replicas);
+    copy_.set_fitness(actions.fitness, actions.has_equal_replicas, monotonic_clock_ms());
   }
   if (actions.backups) server_.backups.set_stats(*actions.backups);
   if (actions.readiness) server_.cluster.readiness.store(*actions.readiness);
@@ -374,7 +366,7 @@ void BusThread::perform_at_once(const Actions& actions) {
 Status BusThread::save(const ClusterView& view) {
   const int64_t began_ms = monotonic_clock_ms();
   Status saved = save_patience_ms_ == 0 ? file_->save(view) : save_with_patience(view);
-  if (!saved.ok() && !save_failed_) log::warning("cluster", "%s", saved.error().c_str());
+  if (!saved.ok() && !save_failed_) log::warning("cluster", "{}", saved.error());
   save_failed_ = !saved.ok();
   state_.step(input::Saved{saved.ok(), monotonic_clock_ms() - began_ms});
   return saved;
@@ -394,7 +386,7 @@ Status BusThread::save_with_patience(const ClusterView& view) {
     cut_off.can_lose_one = false;
     cut_off.risk = cut_off.waits_for =
         "The disk of this member hangs in a save of its cluster-config-file";
-    log::warning("cluster", "%s", cut_off.waits_for.c_str());
+    log::warning("cluster", "{}", cut_off.waits_for);
     group_.publish(std::make_shared<const GroupView>(std::move(cut_off)));
   }
   saver->join();
@@ -413,7 +405,7 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
   if (const Status begun =
           actions.slot_export ? slot_migrator_.start({*actions.slot_export}) : Ok{};
       !begun.ok())
-    log::warning("cluster", "cannot start the slot migration: %s", begun.error().c_str());
+    log::warning("cluster", "cannot start the slot migration: {}", begun.error());
   if (actions.may_stop) {
     is_last_copy_.store(actions.is_last_copy);
     may_stop_.store(true);

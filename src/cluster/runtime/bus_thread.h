@@ -18,7 +18,6 @@
 #include "cluster/runtime/name_lookups.h"
 #include "cluster/runtime/nodes_file.h"
 #include "cluster/runtime/port_probes.h"
-#include "cluster/runtime/save_probe.h"
 #include "cluster/slot_migration/slot_migrator.h"
 #include "server_state/cluster_secret.h"
 #include "shard/mailbox.h"

@@ -1,9 +1,9 @@
 #include "cluster/runtime/local_copy.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
-#include "cluster/runtime/spares.h"
 #include "replication/replicator.h"
 
 namespace cobnut::cluster {
@@ -62,8 +62,6 @@ bool LocalCopy::read_records() {
   return roster_ != nullptr;
 }
 
-void LocalCopy::tell_loops() { server_.positions_moved(); }
-
 // ---- all shards are held
 
 // Marks all replies that wait for backups as in doubt. Returns the position up to which writes were
@@ -97,7 +95,7 @@ void LocalCopy::change_role(const action::SetRole& role) {
   set_fate(Fate::kWaits);
   lock.unlock();
   for (Shard* shard : server_.shards) shard->log_needs.lower(answered);
-  tell_loops();
+  server_.positions_moved();
 }
 
 // A reply such as ASK may depend on the slot record, so all replies wait until it is acknowledged.
@@ -125,7 +123,7 @@ void LocalCopy::await_slots(uint64_t write) {
 void LocalCopy::write_roster(const action::WriteRoster& action) {
   if (action.gives_up_writes && server_.backups.gates_replies.load()) {
     give_up_replies();
-    tell_loops();
+    server_.positions_moved();
   }
   const StreamPosition position = replicator_.write_replica_set_record(
       Roster::kRecordName, cluster::write_roster(*action.roster));
@@ -176,19 +174,16 @@ void LocalCopy::set_gate(const Gate& gate) {
   replicator_.update_soon();
 }
 
-void LocalCopy::set_fitness(const std::map<NodeId, Fitness>& members, int64_t now_ms) {
+void LocalCopy::set_fitness(const std::map<NodeId, Fitness>& members, bool has_equal_replicas,
+                            int64_t now_ms) {
   const MutexLock lock(mutex_);
+  has_equal_replicas_ = has_equal_replicas;
   std::erase_if(health_, [&](const auto& entry) { return !members.contains(entry.first); });
   for (const auto& [id, fitness] : members) {
     Health& health = health_[id];
     health.is_fit = fitness == Fitness::kFit || fitness == Fitness::kStalls;
     if (fitness == Fitness::kStalls) health.stalled_ms = now_ms;
   }
-}
-
-void LocalCopy::set_equal_replicas(bool are_equal) {
-  const MutexLock lock(mutex_);
-  has_equal_replicas_ = are_equal;
 }
 
 void LocalCopy::close_gate() {
@@ -323,6 +318,15 @@ void LocalCopy::note_peer(const replication::LinkedCopy& copy, StreamPosition en
   if (counts) term_->acks.take(id, static_cast<StreamPosition>(has));
 }
 
+void choose_spares(std::span<replication::LinkedCopy> copies, const CopyList& list) {
+  std::ranges::sort(copies, {}, [](const replication::LinkedCopy& copy) {
+    return std::pair(-copy.report->kept, copy.is_spare);
+  });
+  size_t ahead = 0;
+  for (replication::LinkedCopy& copy : copies)
+    copy.is_spare = contains(list.copies, NodeId(copy.report->node)) && ahead++ >= list.backups();
+}
+
 void LocalCopy::take_reports(std::span<replication::LinkedCopy> copies) {
   const int64_t now_ms = monotonic_clock_ms();
   const StreamPosition end = replicator_.position();
@@ -339,7 +343,7 @@ void LocalCopy::take_reports(std::span<replication::LinkedCopy> copies) {
   choose_spares(copies, may_have_spares() ? term_->roster->lists[0] : no_copies);
   if (term == nullptr || !answer(end, now_ms)) return;
   lock.unlock();
-  tell_loops();
+  server_.positions_moved();
 }
 
 // An election prefers the newest data to replica-priority, so replicas with different priorities
@@ -420,7 +424,7 @@ bool LocalCopy::set_fate(Fate fate) {
   if (fate == Fate::kWaits) {
     log::info("cluster", "the synchronous replicas no longer hold up replies");
   } else {
-    log::warning("cluster", "the synchronous replicas have not acknowledged changes for 5 s, so %s",
+    log::warning("cluster", "the synchronous replicas have not acknowledged changes for 5 s, so {}",
                  fate == Fate::kInDoubt ? "writes are refused"
                                         : "replies are sent without waiting for them");
   }

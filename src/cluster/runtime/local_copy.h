@@ -51,8 +51,9 @@ class LocalCopy final : public replication::BackupHooks {
   // -- for the bus thread
   void set_id(const std::string& id);
   void set_gate(const Gate& gate);
-  void set_fitness(const std::map<NodeId, Fitness>& members, int64_t now_ms);  // in a group
-  void set_equal_replicas(bool are_equal);                                     // in a group
+  // Only a member of a failover group calls it.
+  void set_fitness(const std::map<NodeId, Fitness>& members, bool has_equal_replicas,
+                   int64_t now_ms);
   void close_gate();  // closes it permanently, because the server stops
   CopyInfo info(int64_t now_ms);
   bool has_new_tokens();  // returns true once each time that write_tokens() is due
@@ -123,7 +124,6 @@ class LocalCopy final : public replication::BackupHooks {
   bool is_only_slow(const NodeId& id, int64_t heard_ms, int64_t now_ms) const NEEDS(mutex_);
   bool set_fate(BackupState::Fate fate) NEEDS(mutex_);
   StreamPosition give_up_replies();
-  void tell_loops();
 
   Server& server_;
   replication::Replicator& replicator_;
@@ -168,5 +168,10 @@ class LocalCopy final : public replication::BackupHooks {
   StreamPosition roster_position_ GUARDED_BY(mutex_) = 0;
   int64_t kept_ GUARDED_BY(mutex_) = -1;
 };
+
+// Chooses the spares: the replicas that replies do not wait for (replication/master/send_pace.h).
+// The copies that have acknowledged most give the list its backups. The list's other copies are
+// spares, and stay so until they have acknowledged more than one of those. It reorders `copies`.
+void choose_spares(std::span<replication::LinkedCopy> copies, const CopyList& list);
 
 }  // namespace cobnut::cluster

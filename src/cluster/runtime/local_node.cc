@@ -1,12 +1,20 @@
 #include "cluster/runtime/local_node.h"
 
 #include <algorithm>
+#include <bit>
+#include <span>
+#include <utility>
 
+#include "acl/user_list.h"
 #include "base/clock.h"
+#include "base/format.h"
+#include "base/sha1.h"
 #include "cluster/key_migration/slot_control.h"
 #include "cluster/runtime/replica_set_data.h"
 #include "cluster/slot_migration/migration_record.h"
+#include "config/option_table.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -63,6 +71,68 @@ bool has_migration_record(const Server& server, uint32_t slot) {
                              });
 }
 
+// ---- Fingerprints. Users, options and maps are not replicated. So the members of a failover group
+// compare checksums of them, and report where they differ.
+
+// These options matter at every member, also at one that only votes.
+constexpr Bytes kOptionsOfGroup[] = {"cluster-node-timeout", "sentinel-master-name",
+                                     "sentinel-requirepass", "cluster-require-secret",
+                                     "keep-settings"};
+
+// After a failover, a difference in these options changes what clients see, or what they can lose.
+// Options that depend on the machine, such as threads, ports and paths, are left out.
+constexpr Bytes kOptionsOfData[] = {
+    // These decide which data are kept.
+    "appendonly", "appendfsync", "save", "backup-count", "async-backup-count",
+    "fail-on-indeterminate", "min-replicas-to-write", "min-replicas-max-lag", "archive-url",
+    "archive-keep", "archive-interval", "pops-wait-for-backups", "min-backup-count",
+    "failover-on-fault", "failover-on-busy",
+    // These decide how much fits.
+    "maxmemory", "maxmemory-policy", "maxmemory-clients", "tier-size", "databases", "maxclients",
+    "proto-max-bulk-len", "client-query-buffer-limit", "client-output-buffer-limit",
+    // These decide how commands and connections behave.
+    "notify-keyspace-events", "timeout", "busy-reply-threshold", "script-keys", "redis-version",
+    "search-default-dialect", "replica-read-only", "protected-mode", "tls-auth-clients"};
+
+uint64_t fingerprint_of_text(Bytes text) {
+  return std::byteswap(load_as<uint64_t>(reinterpret_cast<const char*>(sha1(text).data())));
+}
+
+// A User never changes, so an equal list of pointers means that the last result still holds.
+uint64_t fingerprint_of_users(acl::UserList users) {
+  thread_local acl::UserList last_users;
+  thread_local uint64_t last_fingerprint = 0;
+  if (users == last_users) return last_fingerprint;
+  last_fingerprint = 0;
+  for (const auto& [name, user] : users)
+    last_fingerprint += fingerprint_of_text(acl::user_line(*user));
+  last_users = std::move(users);
+  return last_fingerprint;
+}
+
+// A size that is given as a percentage of the memory is hashed as it is written, because the memory
+// of similar machines differs by a few pages.
+void add_option_fingerprints(const Options& options, std::span<const Bytes> names,
+                             Fingerprints& fingerprints) {
+  for (const Bytes name : names)
+    fingerprints.emplace(name, fingerprint_of_text(option_file_text(options, *find_option(name))));
+}
+
+// It waits for no shard. A member that only votes has fewer entries, so only those that both
+// members have are compared.
+Fingerprints fingerprints_of(Server& server) {
+  const OptionsReadGuard reads(server.options, PublishedOptions::Other::kBus);
+  const Options& options = server.options.current();
+  Fingerprints fingerprints;
+  add_option_fingerprints(options, kOptionsOfGroup, fingerprints);
+  if (options.keep_settings) fingerprints[kSharedSettings] = server.settings.fingerprint.load();
+  if (options.failover_vote_only) return fingerprints;
+  add_option_fingerprints(options, kOptionsOfData, fingerprints);
+  fingerprints["users"] = fingerprint_of_users(server.users.all());
+  fingerprints["maps"] = fingerprint_of_text(server.maps.digest());
+  return fingerprints;
+}
+
 }  // namespace
 
 void LocalNode::take_role(const ClusterView* saved, const Options& options) {
@@ -87,9 +157,10 @@ Result<input::Start> LocalNode::scan_keys() const {
   const auto databases = static_cast<size_t>(server_.shards[0]->keyspace.databases());
   for (size_t db = 1; db < databases; db++) {
     if (!database_has_keys(server_, db)) continue;
-    return Error{"database " + std::to_string(db) +
-                 " has keys, but a cluster has only database 0: start with cluster-enabled no, "
-                 "and move or delete them"};
+    return Error{
+        formatted("database {} has keys, but a cluster has only database 0: start with "
+                  "cluster-enabled no, and move or delete them",
+                  db)};
   }
   input::Start start;
   for (uint32_t slot = 0; slot < kSlots; slot++) {
@@ -131,11 +202,7 @@ void LocalNode::begin_change(const LocalChange& change, Effects* effects) {
 void LocalNode::end_change(const LocalChange& change, Effects* effects) {
   Replication& replication = *server_.replication.replication;
   const std::optional<action::SetRole>& role = change.role;
-  std::vector<SlotChange> slots;
-  slots.reserve(change.slots.size());
-  for (const action::SetSlot& set : change.slots)
-    slots.push_back({set.slot, set.state, set.drops_keys});
-  if (!slots.empty()) change_slots(server_, slots, effects);
+  if (!change.slots.empty()) change_slots(server_, change.slots, effects);
   if (!role) return;
   if (!role->is_master)
     replication.follow_node(role->master_id, role->master_ip, role->master_port);

@@ -5,7 +5,6 @@
 
 #include <optional>
 
-#include "cluster/runtime/fingerprints.h"
 #include "cluster/runtime/shared_state.h"
 
 namespace cobnut {
@@ -13,6 +12,10 @@ struct Server;
 }
 
 namespace cobnut::cluster {
+
+// Maps a name for the operator, such as "users", to a checksum. Names consist of a-z, 0-9 and
+// dashes.
+using Fingerprints = std::map<std::string, uint64_t>;
 
 class LocalNode {
  public:

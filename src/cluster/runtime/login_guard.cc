@@ -5,6 +5,7 @@
 
 #include "acl/node_user.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "base/text.h"
@@ -27,7 +28,7 @@ constexpr Bytes kNoSharedSecret =
     "the two nodes share no secret. Compare their cluster-secret-file";
 
 std::string peer_entry_of(const std::string& host, uint16_t bus_port) {
-  return host + ":" + std::to_string(bus_port);
+  return formatted("{}:{}", host, bus_port);
 }
 
 std::string as_user(const LoginHello& hello) {
@@ -41,58 +42,46 @@ bool may_warn(std::map<std::string, int64_t>& recent, const std::string& what, i
          recent.emplace(what, now_ms + kLoginWarningPeriodMs).second;
 }
 
-// Returns the explanation that the caller logs, or an empty text for kNone.
-Bytes text_for_caller(LoginFault fault) {
-  switch (fault) {
-    case LoginFault::kNone:
-      return {};
-    case LoginFault::kWrongPassword:
-      return "the password is wrong, or the user is unknown or off there. Check masteruser and "
-             "masterauth, which defaults to requirepass";
-    case LoginFault::kNoPermission:
-      return "the user may not run PSYNC there. Give it the permissions of a replica";
-    case LoginFault::kProtected:
-      return "that member is in protected mode. Give all members the same requirepass";
-    case LoginFault::kWrongMember:
-      return "another member of the group answers at that address. Check failover-peers and DNS";
-    case LoginFault::kNotALogin:
-      return "the answer is not that of a member of a failover group. Check failover-peers";
-    case LoginFault::kUnproven:
-      return "the server at that address does not know the password or the secret, so it is not a "
-             "member";
-    case LoginFault::kWrongSecret:
-      return kNoSharedSecret;
-    case LoginFault::kNeedsSecret:
-      return "that node requires the secret. Set cluster-secret-file here";
-    case LoginFault::kLacksSecret:
-      return "that node has no cluster-secret-file, and cluster-require-secret is yes here";
-  }
-  return {};
-}
+// What each side logs about a fault. A text is empty if that side never has the fault.
+struct FaultTexts {
+  Bytes for_caller, for_callee;
+};
 
-Bytes text_for_callee(LoginFault fault) {
+FaultTexts texts_of(LoginFault fault) {
   switch (fault) {
     case LoginFault::kNone:
-    case LoginFault::kUnproven:
-    case LoginFault::kLacksSecret:
       return {};
-    case LoginFault::kWrongSecret:
-      return kNoSharedSecret;
-    case LoginFault::kNeedsSecret:
-      return "it has no cluster-secret-file, and this node takes no password in its place";
     case LoginFault::kWrongPassword:
-      return "the password is wrong, or the user is unknown or off. A member logs in with its "
-             "masteruser and masterauth, which defaults to requirepass";
+      return {
+          "the password is wrong, or the user is unknown or off there. Check masteruser and "
+          "masterauth, which defaults to requirepass",
+          "the password is wrong, or the user is unknown or off. A member logs in with its "
+          "masteruser and masterauth, which defaults to requirepass"};
     case LoginFault::kNoPermission:
-      return "the user may not run PSYNC. Give it the permissions of a replica";
+      return {"the user may not run PSYNC there. Give it the permissions of a replica",
+              "the user may not run PSYNC. Give it the permissions of a replica"};
     case LoginFault::kProtected:
-      return "protected mode admits only loopback, because the default user has no password. Give "
-             "all members the same requirepass, or set protected-mode no on a trusted network";
+      return {"that member is in protected mode. Give all members the same requirepass",
+              "protected mode admits only loopback, because the default user has no password. Give "
+              "all members the same requirepass, or set protected-mode no on a trusted network"};
     case LoginFault::kWrongMember:
-      return "it has dialed the address of another member. Check failover-peers and DNS";
+      return {"another member of the group answers at that address. Check failover-peers and DNS",
+              "it has dialed the address of another member. Check failover-peers and DNS"};
     case LoginFault::kNotALogin:
-      return "it has sent no login. It is not a member of a failover group, or its tls-cluster "
-             "differs";
+      return {"the answer is not that of a member of a failover group. Check failover-peers",
+              "it has sent no login. It is not a member of a failover group, or its tls-cluster "
+              "differs"};
+    case LoginFault::kUnproven:
+      return {
+          "the server at that address does not know the password or the secret, so it is not a "
+          "member"};
+    case LoginFault::kWrongSecret:
+      return {kNoSharedSecret, kNoSharedSecret};
+    case LoginFault::kNeedsSecret:
+      return {"that node requires the secret. Set cluster-secret-file here",
+              "it has no cluster-secret-file, and this node takes no password in its place"};
+    case LoginFault::kLacksSecret:
+      return {"that node has no cluster-secret-file, and cluster-require-secret is yes here"};
   }
   return {};
 }
@@ -140,7 +129,7 @@ void LoginGuard::note_unanswered(const std::string& host, uint16_t bus_port, boo
 Bytes LoginGuard::explain_call(const BusLogin& login) const {
   if (login.fault() == LoginFault::kWrongPassword && lacks_password())
     return "this member has no password to log in with. Set masterauth, and perhaps masteruser";
-  return text_for_caller(login.fault());
+  return texts_of(login.fault()).for_caller;
 }
 
 std::string LoginGuard::refusal_of(const BusLogin& login, Bytes why) const {
@@ -166,8 +155,8 @@ void LoginGuard::report_call(const BusLogin& login, Bytes why, int64_t now_ms) {
   }
   const LoginHello& hello = login.hello();
   if (!may_warn(calls_, hello.entry + " " + text, now_ms)) return;
-  log::warning(is_group() ? "failover" : "cluster", "cannot log in to the bus at %s%s: %s",
-               hello.entry.c_str(), as_user(hello).c_str(), text.c_str());
+  log::warning(is_group() ? "failover" : "cluster", "cannot log in to the bus at {}{}: {}",
+               hello.entry, as_user(hello), text);
 }
 
 // ---- the callee
@@ -239,7 +228,7 @@ void LoginGuard::report_answer(const BusLogin& login, Bytes why, int64_t now_ms)
                        "bus addr=" + address, wall_clock_ms());
   }
   const std::string ip = address.substr(0, address.rfind(':'));
-  std::string text(fault == LoginFault::kNone ? why : text_for_callee(fault));
+  std::string text(fault == LoginFault::kNone ? why : texts_of(fault).for_callee);
   if (fault == LoginFault::kNotALogin && !is_group() && secret().is_required())
     text =
         "it has sent no login, and cluster-require-secret is yes. A node that has a "
@@ -247,9 +236,9 @@ void LoginGuard::report_answer(const BusLogin& login, Bytes why, int64_t now_ms)
   // A probe of the port, or a member that stops, closes the link without a fault.
   const bool warns = (fault != LoginFault::kNone || why.starts_with("TLS")) &&
                      may_warn(answers_, ip + " " + text, now_ms);
-  (warns ? log::warning : log::debug)(is_group() ? "failover" : "cluster",
-                                      "the bus refuses %s%s: %s", ip.c_str(),
-                                      as_user(login.hello()).c_str(), text.c_str());
+  log::at_level(warns ? log::Level::kWarning : log::Level::kDebug,
+                is_group() ? "failover" : "cluster", "the bus refuses {}{}: {}", ip,
+                as_user(login.hello()), text);
 }
 
 }  // namespace cobnut::cluster

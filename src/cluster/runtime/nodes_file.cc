@@ -11,6 +11,8 @@
 #include "base/disk_reserve.h"
 #include "base/files.h"
 #include "base/log.h"
+#include "base/thread.h"
+#include "cluster/backups/fitness.h"
 #include "cluster/nodes_text.h"
 #include "config/config_file.h"
 
@@ -93,6 +95,29 @@ bool NodesFile::could_save() const {
          fdatasync(lock_.get()) == 0;
 }
 
+bool SaveProbe::fails(const std::shared_ptr<const NodesFile>& file, int64_t now_ms) {
+  constexpr int64_t kEveryMs = 5000, kAfterFailureMs = 1000;
+  if (began_ms_ == 0) began_ms_ = now_ms;  // The start has just saved the file.
+  const int64_t age_ms = now_ms - began_ms_;
+  const bool runs = attempt_->runs.load(), has_failed = attempt_->has_failed.load();
+  if (runs || age_ms < (has_failed ? kAfterFailureMs : kEveryMs))
+    return has_failed || (runs && age_ms >= kDiskHangsMs);
+
+  began_ms_ = now_ms;
+  attempt_->runs.store(true);
+  const auto attempt = [file, result = attempt_] {
+    result->has_failed.store(!file->could_save());
+    result->runs.store(false);
+  };
+  if (Result<Thread> thread = start_thread("save probe", attempt, ThreadKind::kBackground);
+      thread.ok()) {
+    thread->detach();
+  } else {
+    attempt_->runs.store(false);
+  }
+  return has_failed;
+}
+
 // A file that cannot be read or parsed does not stop the start. Neither does a cluster of one node,
 // because all of its keys are here.
 Status check_start_outside_cluster(const std::string& path) {
@@ -115,8 +140,8 @@ Status check_start_outside_cluster(const std::string& path) {
   }
   log::warning(
       "cluster",
-      "%s gives slots to this server, but cluster-enabled is no: it starts as a single server",
-      path.c_str());
+      "{} gives slots to this server, but cluster-enabled is no: it starts as a single server",
+      path);
   return Ok{};
 }
 

@@ -23,7 +23,7 @@ bool has_replica_set_data(const Server& server) {
 void drop_all_keys(Server& server, Effects* effects) {
   const Bytes argv[] = {"flushdb"};
   const Result<std::string> ran = Replay(server).run_request(argv, 0, effects);
-  if (!ran.ok()) log::warning("cluster", "cannot delete the keys: %s", ran.error().c_str());
+  if (!ran.ok()) log::warning("cluster", "cannot delete the keys: {}", ran.error());
   advance_clocks(server.shards.all());
 }
 
@@ -46,8 +46,8 @@ void drop_replica_set_data(Server& server, Effects* outer) {
   }
   if (server.aof.log == nullptr) return;
   if (const Status settled = server.aof.log->settle(); !settled.ok()) {
-    log::warning("cluster", "the AOF may still hold the data of the former shard: %s",
-                 settled.error().c_str());
+    log::warning("cluster", "the AOF may still hold the data of the former shard: {}",
+                 settled.error());
   }
 }
 

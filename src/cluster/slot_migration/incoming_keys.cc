@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "command_api/request.h"
@@ -14,7 +15,7 @@
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "replication/master/converter.h"
-#include "resp/parser.h"
+#include "replication/replica/hidden_command.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -114,8 +115,8 @@ void IncomingKeys::add_library(Bytes code) {
   const std::string error = ran.ok() ? *ran : ran.error();
   if (!error.empty() && error.find("ERR Library") == std::string::npos)
     log::warning("cluster",
-                 "the source of a slot migration has a library that cannot be loaded: %s",
-                 printable(error, kShownBytes).c_str());
+                 "the source of a slot migration has a library that cannot be loaded: {}",
+                 printable(error, kShownBytes));
 }
 
 Status IncomingKeys::apply(std::span<const Bytes> argv) {
@@ -128,15 +129,11 @@ Status IncomingKeys::apply(std::span<const Bytes> argv) {
   } else if (is("select") && argv.size() == 2) {
     is_in_other_database_ = argv[1] != "0";
   } else if (is("echo") && argv.size() == 2 && argv[1].starts_with(kMark)) {
-    RequestParser parser;
-    Arena arena;
-    const RequestParser::Outcome read =
-        parser.next(argv[1].substr(kMark.size()), {.bulk_bytes_max = UINT32_MAX}, arena);
-    if (read != RequestParser::Outcome::kRequest || parser.argv().empty())
-      return Error{"The source has sent a malformed command"};
-    return run(parser.argv());
+    std::optional<Status> ran;
+    replication::with_hidden_command(argv, [&](auto hidden) { ran = run(hidden); });
+    return ran ? std::move(*ran) : Error{"The source has sent a malformed command"};
   } else if (is("echo") && argv.back() == replication::Converter::kStreamMark) {
-    return Ok{};  // this mark only stops a target that cannot read extended streams
+    return Ok{};  // A source of 0.7.0 sends this mark after an extended stream.
   } else if (!is("ping") && !is("spublish")) {
     return run(argv, gives_map_ttl);
   }
@@ -157,7 +154,7 @@ Status IncomingKeys::run(std::span<const Bytes> argv, bool gives_map_ttl) {
   for (size_t i = 0; i < range.count; i++) {
     const uint32_t slot = slot_of(keys_.emplace_back(argv[range.arg_index(i)]).position);
     if (!slots_[slot] || server_.cluster.slots.state(slot) != SlotState::kElsewhere)
-      return failure("names a key in slot " + std::to_string(slot) + ", which does not move");
+      return failure(formatted("names a key in slot {}, which does not move", slot));
   }
   if (leaves_out_followed(*spec) || !may_run(*spec, argv)) return Ok{};
   Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(argv, 0, host_.effects())
@@ -169,7 +166,7 @@ Status IncomingKeys::run(std::span<const Bytes> argv, bool gives_map_ttl) {
 // Returns whether the command is skipped because it names a key of a map that follows its database.
 // Its other keys then become stale. A command that only removes keys is not skipped.
 bool IncomingKeys::leaves_out_followed(const CommandSpec& spec) {
-  const auto is_followed = [&](const Key& key) { return server_.stores.is_followed(0, key.bytes); };
+  const auto is_followed = [&](const Key& key) { return server_.maps.is_followed(0, key.bytes); };
   if (spec.key_flags.has(KeyFlags::kReplacesRow) || std::ranges::none_of(keys_, is_followed))
     return false;
   if (maps_digest_.empty()) maps_digest_ = server_.maps.digest();

@@ -31,8 +31,6 @@ class IncomingKeys final : public KeyReceiver, private ChangeListener {
   // The constructor and the destructor wait until they get all shards.
   IncomingKeys(const ServerHost& host, const SlotSet& slots);
   ~IncomingKeys() override;
-  IncomingKeys(const IncomingKeys&) = delete;
-  IncomingKeys& operator=(const IncomingKeys&) = delete;
 
   Result<bool> has_room(int64_t now_ms) override;
   Status in_slice(const std::function<Status()>& store) override;

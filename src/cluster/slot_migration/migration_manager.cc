@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "cluster/bus_message.h"
 #include "cluster/slot_migration/slot_export.h"
@@ -35,11 +37,11 @@ Status check_ranges(const ClusterView& view, const std::vector<SlotRange>& range
                     const NodeView& owner, SlotSet* named) {
   if (ranges.empty()) return Error{"No slot ranges specified"};
   if (ranges.size() > kMigrationRangesMax)
-    return Error{"A move has at most " + std::to_string(kMigrationRangesMax) + " ranges of slots"};
+    return Error{formatted("A move has at most {} ranges of slots", kMigrationRangesMax)};
   for (const SlotRange& range : ranges) {
     for (uint32_t slot = range.first; slot <= range.last; slot++) {
       if (view.owner_of(slot) == nullptr)
-        return Error{"Slot " + std::to_string(slot) + " has no node served."};
+        return Error{formatted("Slot {} has no node served.", slot)};
       if (view.owner_of(slot) != &owner) {
         return Error{&owner == &view.myself()
                          ? "Slots are not served by this node."
@@ -89,6 +91,39 @@ Status check_import(const ClusterView& view, const ImportRequest& request) {
   if (request.resumes && source->keeps_records) return check_resumed(view, request.ranges, *source);
   SlotSet named;
   return check_ranges(view, request.ranges, *source, &named);
+}
+
+// ---- migrations that have a record, but no longer run on this master
+
+// A kTaken record shows that the source has granted the slots, so they are claimed without another
+// grant. The SlotRecord then replaces the record.
+void claim_taken_slots(MigrationHost& host, const MigrationRecord& taken) {
+  const bool is_held = (host.slot_record().held & taken.slots).any();
+  host.write(host.role_epoch(), [&] {
+    if (!is_held)
+      host.administer({admin_request::MigrateSlots::Step::kTake, ranges_of(taken.slots),
+                       taken.peer_replica_set});
+    host.erase(taken);
+  });
+}
+
+// Drops some keys of the record's slots, and erases the record after the last. Returns false if
+// keys are left.
+bool drop_left_keys(MigrationHost& host, const MigrationRecord& record) {
+  // Keys are dropped only after a failed migration, or when another master has the slots (I25).
+  ASSERT(record.kind == MigrationRecord::Kind::kArriving ||
+         record.kind == MigrationRecord::Kind::kDropped);
+  bool is_done = true;  // stays true if writes are paused, since a quick retry would not help
+  host.write(host.role_epoch(), [&] {
+    SlotSet slots = host.in_state(record.slots, SlotState::kElsewhere) & ~host.slot_record().held;
+    for (const MigrationRecord& other : host.records()) {
+      if (other.name != record.name && other.kind != MigrationRecord::Kind::kDropped)
+        slots &= ~other.slots;
+    }
+    is_done = host.drop_keys(slots);
+    if (is_done) host.erase(record);
+  });
+  return is_done;
 }
 
 }  // namespace
@@ -251,7 +286,25 @@ bool MigrationManager::check_records() {
       resumes = true;
     }
   }
-  return leftovers_.clean_up(left) || resumes;
+  return clean_up(left) || resumes;
+}
+
+// Claims the slots that were taken, drops the keys that were left behind, and then erases the
+// records, none of which is kGiven. Returns true if work is left.
+bool MigrationManager::clean_up(const std::vector<MigrationRecord>& records) {
+  MigrationHost& host = context_.host;
+  std::map<std::string, uint64_t> before = std::exchange(seen_at_, {});
+  bool has_more = false;
+  for (const MigrationRecord& record : records) {
+    if (record.kind != MigrationRecord::Kind::kTaken) {
+      has_more |= !drop_left_keys(host, record);
+      continue;
+    }
+    const uint64_t position = before.try_emplace(record.name, host.position()).first->second;
+    seen_at_[record.name] = position;
+    if (host.is_answered(position)) claim_taken_slots(host, record);
+  }
+  return has_more;
 }
 
 }  // namespace cobnut::cluster

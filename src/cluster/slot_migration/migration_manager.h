@@ -3,11 +3,12 @@
 // own: slot_migrator.h provides these.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <vector>
 
 #include "cluster/bus_step.h"
-#include "cluster/slot_migration/leftovers.h"
+#include "cluster/slot_migration/slot_migration.h"
 
 namespace cobnut::cluster {
 
@@ -50,12 +51,14 @@ class MigrationManager {
   MigrationRecord record_of(const ImportRequest& request) const;
   void check_foreign_records();
   bool check_records();
+  bool clean_up(const std::vector<MigrationRecord>& records);
 
   MigrationContext context_;
 
   // -- the slot migrator's thread
   std::vector<std::unique_ptr<SlotMigration>> migrations_;
-  Leftovers leftovers_{context_.host};
+  // For each record of kind kTaken: the position of the stream when clean_up() first saw it.
+  std::map<std::string, uint64_t> seen_at_;
   int64_t records_due_ms_ = 0;
   // The role epoch and the id of the replica set with which this node last was a master.
   std::pair<uint64_t, std::string> led_;

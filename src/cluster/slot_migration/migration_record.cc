@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text.h"
 #include "cluster/bus_message.h"
 
 namespace cobnut::cluster {
@@ -19,13 +20,13 @@ std::string value_of(const MigrationRecord& record) {
 
 std::optional<MigrationRecord> read_migration_record(Bytes full_name, Bytes value) {
   if (!full_name.starts_with(MigrationRecord::kPrefix)) return std::nullopt;
-  const auto* const kind = std::ranges::find(kKindNames, cut_field(&value, ' '));
+  const auto* const kind = std::ranges::find(kKindNames, take_until(value, ' '));
   if (kind == kKindNames.end()) return std::nullopt;
   MigrationRecord record;
   record.name = full_name.substr(MigrationRecord::kPrefix.size());
   record.kind = static_cast<MigrationRecord::Kind>(kind - kKindNames.begin());
-  record.peer = cut_field(&value, ' ');
-  record.peer_replica_set = cut_field(&value, ' ');
+  record.peer = take_until(value, ' ');
+  record.peer_replica_set = take_until(value, ' ');
   if (!is_node_id(record.name) || !is_node_id(record.peer) || !is_node_id(record.peer_replica_set))
     return std::nullopt;
   const std::optional<SlotSet> slots = read_ranges(value);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cluster/slot_sets.h"
@@ -29,14 +30,14 @@ MigrationStatus::Entry* MigrationStatus::find(const std::string& name) {
 
 Status MigrationStatus::fits(const Entry& entry) const {
   if (active_.size() >= kActiveMax)
-    return Error{"A node takes part in at most " + std::to_string(kActiveMax) + " moves at once"};
+    return Error{formatted("A node takes part in at most {} moves at once", kActiveMax)};
   for (const Entry& other : active_) {
     if (other.stats.name == entry.stats.name) return Error{"A move has this name already"};
     const SlotSet both = other.slots & entry.slots;
     if (other.stats.is_import != entry.stats.is_import || both.none()) continue;
     if (entry.stats.is_import)
       return Error{"Slot is already being imported on the target by a different migration"};
-    return Error{"I am already migrating slot " + std::to_string(ranges_of(both)[0].first) + "."};
+    return Error{formatted("I am already migrating slot {}.", ranges_of(both)[0].first)};
   }
   return Ok{};
 }
@@ -89,10 +90,8 @@ void MigrationStatus::end(const std::string& name, MigrationStats::End end,
   ended_.push_front(stats);
   if (ended_.size() > kEndedMax) ended_.pop_back();
   lock.unlock();
-  if (end == kFailed)
-    return log::warning("cluster", "%s has failed: %s", title_of(stats).c_str(), message.c_str());
-  log::info("cluster", "%s %s", title_of(stats).c_str(),
-            end == kSuccess ? "is complete" : "was cancelled");
+  if (end == kFailed) return log::warning("cluster", "{} has failed: {}", title_of(stats), message);
+  log::info("cluster", "{} {}", title_of(stats), end == kSuccess ? "is complete" : "was cancelled");
 }
 
 bool MigrationStatus::cancel_exports() {

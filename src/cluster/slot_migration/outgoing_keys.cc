@@ -13,6 +13,7 @@
 #include "keyspace/cold/unreadable_value.h"
 #include "keyspace/scopes.h"
 #include "persist/snapshot/dump_file.h"
+#include "server_state/stores.h"
 
 namespace cobnut::cluster {
 namespace {

@@ -34,8 +34,6 @@ class OutgoingKeys final : public KeySender, private ChangeListener {
   // The constructor and the destructor wait until they get all shards.
   OutgoingKeys(ServerHost& host, const SlotSet& slots, SocketLink& link);
   ~OutgoingKeys() override;
-  OutgoingKeys(const OutgoingKeys&) = delete;
-  OutgoingKeys& operator=(const OutgoingKeys&) = delete;
 
   bool is_walked() const override { return shard_ == walks_.size(); }
   void walk() override;

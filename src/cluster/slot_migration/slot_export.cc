@@ -22,11 +22,7 @@ constexpr size_t kReplyShown = 200;  // the most bytes of a reply that an error 
 }  // namespace
 
 SlotExport::SlotExport(MigrationContext& context, MigrationRecord record, bool is_given)
-    : context_(context),
-      host_(context.host),
-      record_(std::move(record)),
-      role_epoch_(host_.role_epoch()),
-      is_cobnut_(is_given) {
+    : SlotMigration(context, std::move(record)), is_cobnut_(is_given) {
   is_given ? set_phase(Phase::kGiven, "failover-granted")
            : set_phase(Phase::kConnecting, "connecting");
 }
@@ -63,10 +59,9 @@ void SlotExport::connect(const NodeView& target, int64_t now_ms) {
   connected_ms_ = now_ms;
   granted_ms_ = 0;
   refusal_.clear();
-  std::vector<std::string> argv = context_.settings.login;
-  argv.insert(argv.begin(), "AUTH");
-  replies_awaited_ = argv.size() > 1 ? 2 : 1;
-  argv.size() > 1 ? link_->send(argv) : introduce();
+  const Login& login = context_.settings.login;
+  replies_awaited_ = login.empty() ? 1 : 2;
+  login.empty() ? introduce() : link_->send(login.request());
 }
 
 void SlotExport::introduce() {
@@ -290,9 +285,9 @@ int64_t SlotExport::hand_over(const ClusterView& view, int64_t now_ms) {
   const NodeView* const target = peer_master(view, record_);
   if (target == nullptr && !std::exchange(has_warned_of_lost_target_, true))
     log::warning("cluster",
-                 "The target shard of slot migration %s has no node. If it is gone for good, take "
+                 "The target shard of slot migration {} has no node. If it is gone for good, take "
                  "the slots back with CLUSTER CANCELSLOTMIGRATIONS",
-                 name().c_str());
+                 name());
   is_abandoned_ |= context_.status.take_cancel(name()) && target == nullptr;
   const SourceStep step = source_step({.has_record = true,
                                        .is_answered = host_.is_answered(*position_),
@@ -313,7 +308,7 @@ void SlotExport::withhold_slots() {
   keys_.reset();
 }
 
-// The grant is repeated, because the target may have a new master, or an older version.
+// The grant is repeated, because the target may have a new master.
 void SlotExport::grant(const NodeView& target, int64_t now_ms) {
   // Only slots that are recorded as given are granted (I37, and rule 1 of migration_rules.h).
   ASSERT(phase_ == Phase::kGiven && is_disowned_);

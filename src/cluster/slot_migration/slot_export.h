@@ -18,7 +18,6 @@ class SlotExport final : public SlotMigration {
   SlotExport(MigrationContext& context, MigrationRecord record, bool is_given);
   ~SlotExport() override { open_slots(); }
 
-  const std::string& name() const override { return record_.name; }
   bool is_import() const override { return false; }
   int64_t step(int64_t now_ms) override;
 
@@ -64,10 +63,6 @@ class SlotExport final : public SlotMigration {
   int64_t leave(const ClusterView& view, int64_t now_ms);
   int64_t release(int64_t now_ms);
 
-  MigrationContext& context_;
-  MigrationHost& host_;
-  MigrationRecord record_;
-  const uint64_t role_epoch_;
   Phase phase_ = Phase::kConnecting;
   int64_t checked_ms_ = 0, closed_ms_ = 0, left_ms_ = 0;
   bool is_abandoned_ = false;
@@ -76,7 +71,6 @@ class SlotExport final : public SlotMigration {
   bool is_closed_ = false;            // commands for the slots wait
   std::optional<uint64_t> position_;  // the stream position after this master's newest record
 
-  std::unique_ptr<MigrationLink> link_;
   std::string linked_to_, linked_replica_set_;  // the ids of a node and of its set
   int replies_awaited_ = 0;
   std::string refusal_;  // the target's error, which makes the link useless

@@ -25,12 +25,8 @@ constexpr size_t kStepShown = 64;  // the most bytes of a step's name that an er
 
 SlotImport::SlotImport(MigrationContext& context, MigrationRecord record, bool resumes,
                        std::unique_ptr<MigrationLink> link)
-    : context_(context),
-      host_(context.host),
-      record_(std::move(record)),
-      role_epoch_(host_.role_epoch()),
+    : SlotMigration(context, std::move(record), std::move(link)),
       phase_(resumes ? Phase::kResumed : Phase::kClearing),
-      link_(std::move(link)),
       is_cobnut_(resumes) {
   context_.status.set_state(name(), resumes ? "failover-requested" : "waiting-for-ack");
   if (!resumes) return;
@@ -84,8 +80,8 @@ std::string SlotImport::problem(int64_t now_ms) {
 // ---- the keys
 
 // Drops old keys of the slots, and stores this migration's record. The source may be a replaced
-// master that does not know it yet. So this waits until Leftovers has ended the records of earlier
-// migrations of these slots, and never overwrites them.
+// master that does not know it yet. So this waits until the manager has ended the records of
+// earlier migrations of these slots, and never overwrites them.
 int64_t SlotImport::clear() {
   bool is_clear = false, is_open = false;
   host_.write(role_epoch_, [&] {
@@ -280,7 +276,7 @@ int64_t SlotImport::claim() {
     if (is_late) return;
     host_.administer(
         {ImportStep::kTake, ranges_of(record_.slots), is_cobnut_ ? record_.peer_replica_set : ""});
-    if (!is_cobnut_ || !has_older_replica(*host_.view())) host_.erase(record_);
+    host_.erase(record_);
   };
   if (!has_claimed_ && !host_.write(role_epoch_, take)) return kSoon;
   if (is_late) return fail("Slots are no longer owned by source node");

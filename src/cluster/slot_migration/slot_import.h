@@ -1,6 +1,6 @@
 // SlotImport runs one slot migration at its target. README.md describes the protocol, and
 // migration_rules.h has the rules for handing the slots over. If it fails, its record stays, and
-// Leftovers drops the keys. Only the slot migrator's thread uses it.
+// MigrationManager drops the keys. Only the slot migrator's thread uses it.
 #pragma once
 
 #include <memory>
@@ -19,7 +19,6 @@ class SlotImport final : public SlotMigration {
   SlotImport(MigrationContext& context, MigrationRecord record, bool resumes,
              std::unique_ptr<MigrationLink> link);
 
-  const std::string& name() const override { return record_.name; }
   bool is_import() const override { return true; }
   int64_t step(int64_t now_ms) override;
 
@@ -52,12 +51,7 @@ class SlotImport final : public SlotMigration {
   int64_t claim();
   int64_t finish();
 
-  MigrationContext& context_;
-  MigrationHost& host_;
-  MigrationRecord record_;
-  const uint64_t role_epoch_;
   Phase phase_;
-  std::unique_ptr<MigrationLink> link_;
   std::unique_ptr<KeyReceiver> keys_;
   int64_t checked_ms_ = 0, acknowledged_ms_ = 0, requested_ms_ = 0;
   uint64_t reported_ = 0;  // the offset in the link's input up to which STORED was sent

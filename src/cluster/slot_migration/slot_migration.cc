@@ -1,7 +1,5 @@
 #include "cluster/slot_migration/slot_migration.h"
 
-#include <algorithm>
-
 namespace cobnut::cluster {
 
 SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id) {
@@ -19,12 +17,6 @@ const NodeView* peer_master(const ClusterView& view, const MigrationRecord& reco
   }
   const NodeView* const peer = view.find(record.peer);
   return best != nullptr || peer == nullptr || !peer->has(node_flag::kMaster) ? best : peer;
-}
-
-bool has_older_replica(const ClusterView& view) {
-  return std::ranges::any_of(view.nodes, [&](const NodeView& node) {
-    return node.master_id == view.myself().id && node.predates_records;
-  });
 }
 
 std::string replica_set_of(const NodeView& node) {

@@ -2,11 +2,14 @@
 // migrator's thread.
 #pragma once
 
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/slot_migration/migration_host.h"
 #include "cluster/slot_migration/migration_status.h"
+#include "peer/login.h"
 
 namespace cobnut::cluster {
 
@@ -16,9 +19,9 @@ constexpr Bytes kReplicaSetCapability = "group:";
 constexpr Bytes kProgressCapability = "progress";
 
 struct MigrationSettings {
-  std::vector<std::string> login;  // the arguments of AUTH, or empty if there is no password
-  int64_t silence_ms = 0;          // after this silence the other side counts as gone
-  int64_t closed_ms = 0;           // how long commands may wait for closed slots
+  Login login;
+  int64_t silence_ms = 0;  // after this silence the other side counts as gone
+  int64_t closed_ms = 0;   // how long commands may wait for closed slots
 };
 
 struct MigrationContext {
@@ -31,9 +34,6 @@ struct MigrationContext {
 SlotSet owned_by(const ClusterView& view, const SlotSet& slots, Bytes id);
 // Returns the current master of the migration's other replica set, or nullptr if the view has none.
 const NodeView* peer_master(const ClusterView& view, const MigrationRecord& record);
-// Returns whether a replica of this node may run an older version, which knows the records of
-// migrations but not the SlotRecord.
-bool has_older_replica(const ClusterView& view);
 std::string replica_set_of(const NodeView& node);
 
 class SlotMigration {
@@ -44,9 +44,20 @@ class SlotMigration {
   static constexpr int64_t kAckEveryMs = 1000;
 
   virtual ~SlotMigration() = default;
-  virtual const std::string& name() const = 0;
+  const std::string& name() const { return record_.name; }
   virtual bool is_import() const = 0;
   virtual int64_t step(int64_t now_ms) = 0;
+
+ protected:
+  SlotMigration(MigrationContext& context, MigrationRecord record,
+                std::unique_ptr<MigrationLink> link = nullptr)
+      : context_(context), record_(std::move(record)), link_(std::move(link)) {}
+
+  MigrationContext& context_;
+  MigrationHost& host_ = context_.host;
+  MigrationRecord record_;
+  const uint64_t role_epoch_ = host_.role_epoch();
+  std::unique_ptr<MigrationLink> link_;
 };
 
 }  // namespace cobnut::cluster

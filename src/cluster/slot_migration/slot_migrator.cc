@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kNameDigits = 40;
 
 MigrationSettings migration_settings_of(const Options& options) {
-  return {.login = login_of_node(options),
+  return {.login = login_at_nodes(options),
           .silence_ms = std::clamp<int64_t>(options.repl_timeout, 2, INT32_MAX) * 1000,
           .closed_ms = options.cluster_manual_failover_timeout};
 }

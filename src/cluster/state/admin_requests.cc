@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -24,7 +25,7 @@ Error unknown_node(Bytes id) { return {"Unknown node " + echoed(id)}; }
 // Its successor would know nothing of the request.
 Error awaits_election() { return {"This master may lack keys, and waits for an election"}; }
 Error still_moving(uint16_t slot) {
-  return {"The atomic migration of hash slot " + to_text(slot) + " has not ended yet"};
+  return {formatted("The atomic migration of hash slot {} has not ended yet", slot)};
 }
 
 // Returns the usual spelling of an IP address, or an empty text if `text` is no IP address.
@@ -60,10 +61,10 @@ Outcome assign_ranges(BusContext& bus, const std::vector<SlotRange>& ranges, Nod
   for (const SlotRange& range : ranges) {
     for (uint32_t slot = range.first; slot <= range.last; slot++) {
       if ((bus.slots.owner(slot) == nullptr) == (owner == nullptr))
-        return Error{"Slot " + to_text(slot) +
-                     (owner != nullptr ? " is already busy" : " is already unassigned")};
+        return Error{formatted("Slot {}{}", slot,
+                               owner != nullptr ? " is already busy" : " is already unassigned")};
       if (owner != nullptr && bus.ownership.record.given[slot]) return still_moving(slot);
-      if (named[slot]) return Error{"Slot " + to_text(slot) + " specified multiple times"};
+      if (named[slot]) return Error{formatted("Slot {} specified multiple times", slot)};
       named[slot] = true;
     }
   }
@@ -100,12 +101,14 @@ Outcome give_slot(BusContext& bus, const request::SetSlot& set) {
   if (node == &myself && bus.ownership.record.given[set.slot]) return still_moving(set.slot);
   const bool leaves = node != &myself && bus.slots.owner(set.slot) == &myself;
   if (leaves && set.has_keys)
-    return Error{"Can't assign hashslot " + to_text(set.slot) +
-                 " to a different node while I still hold keys for this hash slot."};
+    return Error{formatted(
+        "Can't assign hashslot {} to a different node while I still hold keys for this hash slot.",
+        set.slot)};
   if (leaves && set.awaits_fence)
     return Error{
-        "Can't assign hashslot " + to_text(set.slot) +
-        " to a different node before this new master has reached its stores: see MAP.STORE"};
+        formatted("Can't assign hashslot {} to a different node before this new master has reached "
+                  "its stores: see MAP.STORE",
+                  set.slot)};
   const bool arrives = node == &myself && bus.slots.is_importing(set.slot);
   if (arrives || (bus.slots.is_migrating(set.slot) && !set.has_keys))
     bus.slots.set_stable(set.slot);
@@ -135,11 +138,9 @@ struct AdminExecutor {
   Outcome operator()(const request::Meet& meet) const {
     const std::string ip = canonical_ip(meet.ip);
     if (ip.empty() || !is_port(meet.port) || !is_port(meet.bus_port))
-      return Error{"Invalid node address specified: " + echoed(meet.ip) + ":" + to_text(meet.port)};
-    NodeAddress address{.ip = ip, .bus_port = static_cast<uint16_t>(meet.bus_port)};
-    address.set_ports(bus.settings.has_tls, static_cast<uint16_t>(meet.port), 0);
-    if (!begin_handshake(bus, address, true))
-      return Error{"A cluster has at most " + to_text(kNodesMax) + " nodes"};
+      return Error{formatted("Invalid node address specified: {}:{}", echoed(meet.ip), meet.port)};
+    if (!begin_handshake(bus, bus.address_of(ip, meet.bus_port, meet.port), true))
+      return Error{formatted("A cluster has at most {} nodes", kNodesMax)};
     return done();
   }
 

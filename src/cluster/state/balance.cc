@@ -1,6 +1,6 @@
 #include "cluster/state/balance.h"
 
-#include "base/numbers.h"
+#include "base/format.h"
 #include "cluster/state/joining.h"
 #include "cluster/state/replica_sets.h"
 
@@ -9,7 +9,6 @@ namespace {
 
 constexpr int64_t kSlackPercent = 2;
 constexpr int64_t kMigrationShowsMs = 300;  // a tick tells of a new migration by then
-constexpr int64_t kMigrationPauseMsMin = 1000, kMigrationPauseMsMax = 30'000;
 // Most slot ranges that one migration moves. The rest follows in the next migration.
 constexpr size_t kMovedRangesMax = 256;
 
@@ -95,7 +94,7 @@ void begin_gift(BusContext& bus, const SlotTransfer& slot_export) {
     count++;
   }
   if (ranges.empty()) return;
-  bus.note("Migrating " + to_text(count) + " slots to " + slot_export.taker->label());
+  bus.note(formatted("Migrating {} slots to {}", count, slot_export.taker->label()));
   bus.actions->slot_export = ExportRequest{std::move(ranges), slot_export.taker->id.text()};
 }
 
@@ -142,13 +141,16 @@ const Node* Balance::emptying_master(const BusContext& bus) {
 
 void Balance::review_migration(BusContext& bus) {
   began_ms_ = kNever;
-  const bool has_failed = bus.myself().slot_count == slots_before_;
-  pause_ms_ =
-      has_failed ? std::clamp(2 * pause_ms_, kMigrationPauseMsMin, kMigrationPauseMsMax) : 0;
-  resumes_ms_ = bus.now_ms + pause_ms_;
-  if (has_failed)
-    bus.warn("The slot migration has failed. The next attempt is in " + to_text(pause_ms_) +
-             " ms. CLUSTER GETSLOTMIGRATIONS tells why");
+  if (bus.myself().slot_count != slots_before_) {
+    pause_ms_.reset();
+    resumes_ms_ = bus.now_ms;
+    return;
+  }
+  resumes_ms_ = bus.now_ms + pause_ms_.grow();
+  bus.warn(
+      formatted("The slot migration has failed. The next attempt is in {} ms. CLUSTER "
+                "GETSLOTMIGRATIONS tells why",
+                pause_ms_.pause()));
 }
 
 void Balance::tick(BusContext& bus) {

@@ -7,6 +7,7 @@
 
 #include <vector>
 
+#include "base/backoff.h"
 #include "cluster/state/context.h"
 
 namespace cobnut::cluster {
@@ -28,7 +29,8 @@ class Balance {
   int64_t began_ms_ = kNever;
   uint16_t slots_before_ = 0;
   // After a migration has failed, the next one waits for `pause_ms_`, until `resumes_ms_`.
-  int64_t pause_ms_ = 0, resumes_ms_ = kNever;
+  Backoff pause_ms_{1000, 30'000};
+  int64_t resumes_ms_ = kNever;
   int64_t whole_ms_ = kNever;  // This is the last time at which no replica set had to be dissolved.
   bool waits_for_failing_node_ = false;
 };

@@ -120,6 +120,12 @@ struct BusContext {
   int64_t to_unix_ms(int64_t then_ms) const {
     return then_ms == kNever ? 0 : unix_ms - since(then_ms);
   }
+  // Makes an address from ports as the bus carries them (NodeAddress::first_port()).
+  NodeAddress address_of(Bytes ip, uint16_t bus_port, uint16_t first, uint16_t other = 0) const {
+    NodeAddress address = {.ip = std::string(ip), .bus_port = bus_port};
+    address.set_ports(settings.has_tls, first, other);
+    return address;
+  }
   // Returns true if `due_ms` has come. Otherwise it schedules a tick for that time.
   bool is_due(int64_t due_ms) {
     if (due_ms > now_ms) tick_at(due_ms);

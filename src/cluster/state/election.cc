@@ -1,7 +1,7 @@
 #include "cluster/state/election.h"
 
 #include "base/assert.h"
-#include "base/numbers.h"
+#include "base/format.h"
 #include "cluster/backups/witnessing.h"
 #include "cluster/state/roles.h"
 #include "cluster/state/sending.h"
@@ -12,7 +12,6 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr size_t kAttemptsMax = 8;
-constexpr int64_t kPollMsMin = 10, kPollMsMax = 100;
 constexpr int64_t kReplicaSetTurnMs = 10;  // This is about as long as two elections take.
 constexpr int64_t kRankTurnMs = 1000;
 // When a partition heals, the master and better replicas get this long to show up too.
@@ -81,8 +80,7 @@ void take_vote_request(BusContext& bus, const Node& candidate, LinkId link,
   Bytes reason = reason_to_refuse(bus, candidate, request);
   if (correct_claim(bus, candidate, link, request))
     reason = "its slots have an owner with a newer epoch";
-  const std::string subject =
-      candidate.label() + " in epoch " + std::to_string(request.current_epoch);
+  const std::string subject = formatted("{} in epoch {}", candidate.label(), request.current_epoch);
   if (!reason.empty()) return bus.note("No vote for " + subject + ": " + std::string(reason));
   ASSERT(bus.can_save);                                 // The vote must reach the disk (I26).
   ASSERT(request.current_epoch > bus.last_vote_epoch);  // A voter votes once in an epoch.
@@ -114,12 +112,11 @@ void Election::advance(BusContext& bus, bool is_forced) {
 void Election::poll_masters(BusContext& bus) {
   const Node* master = bus.myself().master;
   if (master == nullptr || !master->has_slots() || !master->has(node_flag::kSuspected)) {
-    poll_pause_ms_ = 0;
+    poll_pause_ms_.reset();
     return;
   }
   if (!bus.is_due(next_poll_ms_)) return;
-  poll_pause_ms_ = std::clamp(poll_pause_ms_ * 2, kPollMsMin, kPollMsMax);
-  next_poll_ms_ = bus.now_ms + poll_pause_ms_;
+  next_poll_ms_ = bus.now_ms + poll_pause_ms_.grow();
   bus.tick_at(next_poll_ms_);
   for (const auto& node : bus.members.others())
     if (is_voter(bus, *node) && !master->reports.contains(node.get())) ping(bus, *node);
@@ -144,17 +141,17 @@ bool Election::is_our_turn(BusContext& bus) {
   const int64_t rank = rank_among_replicas(bus);
   const int64_t delay_ms = rank == 0 ? replica_set_delay_ms(bus) : jitter_ms_ + rank * kRankTurnMs;
   if (begins)
-    bus.note("Start of election delayed for " + to_text(delay_ms) + " ms (rank #" + to_text(rank) +
-             ", offset " + std::to_string(bus.replication.offset) + ")");
+    bus.note(formatted("Start of election delayed for {} ms (rank #{}, offset {})", delay_ms, rank,
+                       bus.replication.offset));
   return bus.is_due(began_ms_ + delay_ms);
 }
 
 void Election::ask(BusContext& bus, bool is_forced) {
   ASSERT(bus.can_save);  // The new epoch must reach the disk (I26).
   if (attempts_.size() == kAttemptsMax) {
-    bus.note("Failover attempt expired: epoch " + std::to_string(attempts_.front().epoch) +
-             " brought " + std::to_string(attempts_.front().voters.size()) + " of " +
-             std::to_string(votes_to_win(bus)) + " votes");
+    bus.note(formatted("Failover attempt expired: epoch {} brought {} of {} votes",
+                       attempts_.front().epoch, attempts_.front().voters.size(),
+                       votes_to_win(bus)));
     attempts_.pop_front();
   }
   attempts_.push_back({bus.current_epoch, bus.now_ms, is_forced});
@@ -183,8 +180,7 @@ void Election::ask(BusContext& bus, bool is_forced) {
 }
 
 void Election::take_vote(BusContext& bus, const Node& voter, uint64_t epoch, bool is_forced) {
-  const auto attempt = std::find_if(attempts_.begin(), attempts_.end(),
-                                    [&](const Attempt& open) { return open.epoch == epoch; });
+  const auto attempt = std::ranges::find(attempts_, epoch, &Attempt::epoch);
   if (attempt == attempts_.end() || !is_voter(bus, voter) || !bus.can_save) return;
   const Node& master = *bus.myself().master;
   if (!(attempt->is_forced ? is_forced : master.is_failed()) || master.config_epoch >= epoch)
@@ -199,16 +195,19 @@ void Election::take_vote(BusContext& bus, const Node& voter, uint64_t epoch, boo
     bus.has_won_with_backups = bus.copy.is_ruled;
     return take_over(bus, epoch);
   }
-  bus.warn("The votes of epoch " + std::to_string(epoch) +
-           " came too late: cluster-node-timeout is too short for this network or these disks");
+  bus.warn(
+      formatted("The votes of epoch {} came too late: cluster-node-timeout is too short for this "
+                "network or these disks",
+                epoch));
   extra_timeout_ms_ += kRetryMs;  // else such a cluster would never elect
   attempts_.erase(attempt);
 }
 
 void Election::restart(BusContext& bus) {
   if (!attempts_.empty())
-    bus.note("Failover election in progress for epoch " + std::to_string(attempts_.back().epoch) +
-             " has no winner. Resetting the election");
+    bus.note(formatted(
+        "Failover election in progress for epoch {} has no winner. Resetting the election",
+        attempts_.back().epoch));
   *this = {};
 }
 

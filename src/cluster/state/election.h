@@ -8,6 +8,7 @@
 #include <deque>
 #include <set>
 
+#include "base/backoff.h"
 #include "cluster/state/context.h"
 
 namespace cobnut::cluster {
@@ -51,7 +52,8 @@ class Election {
   bool may_run(BusContext& bus);
   bool is_our_turn(BusContext& bus);
 
-  int64_t next_poll_ms_ = kNever, poll_pause_ms_ = 0;
+  int64_t next_poll_ms_ = kNever;
+  Backoff poll_pause_ms_{10, 100};
   int64_t cut_off_ms_ = kNever;  // Most masters were last out of reach at this time.
   Bytes obstacle_;               // This is the reason not to run that was last logged.
   int64_t began_ms_ = kNever, jitter_ms_ = 0;

@@ -93,8 +93,7 @@ void take_fail_message(BusContext& bus, const Node& sender, Bytes failed_id) {
 }
 
 // A member that has forgotten a replaced master still answers its pings, but sends it no UPDATE.
-// Such an answer must not count towards the lease. In a group its epoch tells that, also if it
-// comes from version 0.6.0.
+// Such an answer must not count towards the lease. In a group its epoch tells that.
 void take_answer(BusContext& bus, Node& node, const BusMessage& answer) {
   const Node& myself = bus.myself();
   const bool shows_successor =

@@ -6,6 +6,7 @@
 // acts. So nodes that join at once take their places one after the other.
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "cluster/state/context.h"
@@ -28,6 +29,18 @@ class Joining {
   // This replica would move to that master, whose replica set lacks a copy.
   std::optional<NodeId> lacking_;
   int64_t lacks_since_ms_ = kNever;
+};
+
+// Gives a replica to a master that has lost all of its own. Each replica decides for itself, and
+// all use the same rule: the replica with the smallest id in the largest replica sets moves.
+class ReplicaMigration {
+ public:
+  // Moves this replica if it is the chosen one. It is called once a second.
+  void review(BusContext& bus);
+
+ private:
+  // Maps each master without a working replica to the time since which it has had none.
+  std::map<NodeId, int64_t> orphans_;
 };
 
 }  // namespace cobnut::cluster

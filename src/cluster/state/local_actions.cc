@@ -1,6 +1,6 @@
 #include "cluster/state/local_actions.h"
 
-#include "base/numbers.h"
+#include "base/format.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -80,10 +80,9 @@ void LocalActions::update_slots(BusContext& bus) {
     bus.actions->slots.push_back({slot, roles[slot], true});
   }
   if (!dirty.empty()) {
-    const std::string more =
-        dirty.size() > 1 ? " and " + std::to_string(dirty.size() - 1) + " more" : "";
-    bus.note("Deleting keys in dirty slot " + to_text(dirty.front()) + more +
-             ", which another master has taken");
+    const std::string more = dirty.size() > 1 ? formatted(" and {} more", dirty.size() - 1) : "";
+    bus.note(formatted("Deleting keys in dirty slot {}{}, which another master has taken",
+                       dirty.front(), more));
   }
   for (uint32_t slot = 0; slot < kSlots; slot++)
     if (roles[slot] != states_[slot])

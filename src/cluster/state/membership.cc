@@ -1,6 +1,6 @@
 #include "cluster/state/membership.h"
 
-#include "base/numbers.h"
+#include "base/format.h"
 #include "cluster/nodes_text.h"
 #include "cluster/state/failure_detector.h"
 #include "cluster/state/links.h"
@@ -16,20 +16,11 @@ bool is_usable(const NodeAddress& address) {
 }
 
 std::string text_of(const NodeAddress& address) {
-  return address.ip + ":" + to_text(client_port(address.port, address.tls_port, false));
+  return formatted("{}:{}", address.ip, client_port(address.port, address.tls_port, false));
 }
 
 NodeAddress address_of(const BusContext& bus, const Gossip& entry) {
-  NodeAddress address{.ip = std::string(entry.ip), .bus_port = entry.bus_port};
-  address.set_ports(bus.settings.has_tls, entry.port, entry.other_port);
-  return address;
-}
-
-NodeAddress address_of(const BusContext& bus, const BusMessage& message, Bytes socket_ip) {
-  NodeAddress address{.ip = std::string(message.ip.empty() ? socket_ip : message.ip),
-                      .bus_port = message.bus_port};
-  address.set_ports(bus.settings.has_tls, message.port, message.other_port);
-  return address;
+  return bus.address_of(entry.ip, entry.bus_port, entry.port, entry.other_port);
 }
 
 // Gives a node in a handshake its real id. Returns nullptr if the table already has that id.
@@ -37,7 +28,7 @@ Node* finish_handshake(BusContext& bus, Node& node, const BusMessage& message) {
   if (bus.members.find_any(message.sender) != nullptr) {
     Node* known = bus.members.find(message.sender);
     if (known != nullptr && known != &bus.myself())
-      move_node(bus, *known, address_of(bus, message, node.address.ip));
+      move_node(bus, *known, address_of_sender(bus, message, node.address.ip));
     remove_node(bus, node);
     return nullptr;
   }
@@ -82,7 +73,7 @@ Node* identify_caller(BusContext& bus, LinkId link, const BusMessage& message) {
   const bool is_meet = message.type == MessageType::kMeet;
   if (is_meet || !bus.has_learned_ip) learn_own_ip(bus, ends.own_ip);
   if (sender == &bus.myself()) return nullptr;
-  const NodeAddress address = address_of(bus, message, ends.peer_ip);
+  const NodeAddress address = address_of_sender(bus, message, ends.peer_ip);
   if (sender != nullptr) {
     if (ends.node == nullptr) adopt_link(bus, link, *sender);
     if (is_heartbeat(message.type)) move_node(bus, *sender, address);
@@ -141,6 +132,11 @@ void take_ban(BusContext& bus, const Node& sender, Bytes data) {
 
 }  // namespace
 
+NodeAddress address_of_sender(const BusContext& bus, const BusMessage& message, Bytes socket_ip) {
+  return bus.address_of(message.ip.empty() ? socket_ip : message.ip, message.bus_port, message.port,
+                        message.other_port);
+}
+
 void move_node(BusContext& bus, Node& node, const NodeAddress& address) {
   if (!bus.rules.admits_by_gossip || address == node.address || !is_usable(address)) return;
   bus.note("Node " + node.label() + " has the new address " + text_of(address));
@@ -167,8 +163,8 @@ void drop_old_handshakes(BusContext& bus) {
     Node& node = *bus.members.others()[i];
     if (!node.has(node_flag::kHandshake) || bus.since(node.added_ms) <= bus.handshake_timeout_ms())
       continue;
-    bus.warn("The handshake with " + text_of(node.address) +
-             " timed out: no node answers on bus port " + to_text(node.address.bus_port));
+    bus.warn(formatted("The handshake with {} timed out: no node answers on bus port {}",
+                       text_of(node.address), node.address.bus_port));
     remove_node(bus, node);
   }
 }

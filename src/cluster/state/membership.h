@@ -11,6 +11,7 @@ namespace cobnut::cluster {
 // of nodes is full.
 bool begin_handshake(BusContext& bus, const NodeAddress& address, bool sends_meet);
 void drop_old_handshakes(BusContext& bus);
+NodeAddress address_of_sender(const BusContext& bus, const BusMessage& message, Bytes socket_ip);
 void move_node(BusContext& bus, Node& node, const NodeAddress& address);
 void remove_node(BusContext& bus, Node& node);
 // Removes the node and bans its id for `seconds`. Heartbeats carry the ban, so the other nodes

@@ -83,10 +83,8 @@ struct Node {
   bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
   void set(uint16_t flag, bool on) { flags = on ? flags | flag : flags & ~flag; }
   bool shows(uint8_t any_of) const { return (scaling_flags & any_of) != 0; }
-  // Returns true if the node runs a version of Cobnut that keeps a SlotRecord.
+  // Returns true if the node was heard as a Cobnut node, which keeps a SlotRecord.
   bool keeps_records() const { return backup_count.has_value(); }
-  // Returns true if the node is known to run an older Cobnut, which keeps no SlotRecord.
-  bool predates_records() const { return make == Make::kCobnut && !keeps_records(); }
   bool is_master() const { return has(node_flag::kMaster); }
   bool has_slots() const { return slot_count > 0; }  // Only masters have slots.
   bool is_failed() const { return has(node_flag::kFailed); }

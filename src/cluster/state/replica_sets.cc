@@ -37,10 +37,8 @@ bool needs_backed_takers(const BusContext& bus) {
   return bus.settings.backup_count > 0 && bus.settings.keeps(Safeguard::kBackedTakers);
 }
 
-// A master of an older version does not show the flag.
 bool is_backed(const BusContext& bus, const ReplicaSet& set) {
-  return set.copies > bus.settings.backup_count &&
-         (set.master->shows(scaling_flag::kBacked) || set.master->predates_records());
+  return set.copies > bus.settings.backup_count && set.master->shows(scaling_flag::kBacked);
 }
 
 bool knows_all_roles(const BusContext& bus) {

@@ -1,6 +1,7 @@
 #include "cluster/state/roles.h"
 
 #include "base/assert.h"
+#include "base/format.h"
 #include "cluster/backups/own_replica_set.h"
 
 namespace cobnut::cluster {
@@ -50,8 +51,7 @@ void follow(BusContext& bus, Node& master) {
 void take_over(BusContext& bus, uint64_t epoch) {
   Node& myself = bus.myself();
   const Node& old_master = *myself.master;
-  bus.note("This node replaces master " + old_master.label() + " in epoch " +
-           std::to_string(epoch));
+  bus.note(formatted("This node replaces master {} in epoch {}", old_master.label(), epoch));
   make_master(bus, myself);
   myself.config_epoch = epoch;
   bus.last_vote_epoch =
@@ -125,7 +125,7 @@ bool bump_epoch(BusContext& bus) {
   Node& myself = bus.myself();
   if (myself.config_epoch != 0 && myself.config_epoch == bus.current_epoch) return false;
   myself.config_epoch = ++bus.current_epoch;
-  bus.note("This node takes epoch " + std::to_string(myself.config_epoch) + " without a vote",
+  bus.note(formatted("This node takes epoch {} without a vote", myself.config_epoch),
            log::Level::kVerbose);
   bus.changed();
   return true;

@@ -1,6 +1,6 @@
 #include "cluster/state/seed_search.h"
 
-#include "base/numbers.h"
+#include "base/format.h"
 #include "cluster/state/membership.h"
 #include "cluster/state/sending.h"
 
@@ -80,9 +80,8 @@ bool SeedSearch::needs_probe(const BusContext& bus, const NodeAddress& address) 
 void SeedSearch::take(BusContext& bus, const input::LookedUp& found) {
   const size_t first = bus.random_below(UINT32_MAX);
   for (size_t i = 0; i < found.ips.size() && probes_.size() < kProbesMax; i++) {
-    NodeAddress address = {.ip = found.ips[(first + i) % found.ips.size()],
-                           .bus_port = found.seed.bus_port};
-    address.set_ports(bus.settings.has_tls, found.seed.port, 0);
+    const NodeAddress address = bus.address_of(found.ips[(first + i) % found.ips.size()],
+                                               found.seed.bus_port, found.seed.port);
     if (!needs_probe(bus, address)) continue;
     probes_[++bus.last_link] = {address, bus.now_ms};
     bus.actions->connects.push_back({bus.last_link, address.ip, address.bus_port, found.seed.host});
@@ -108,13 +107,10 @@ void SeedSearch::take(BusContext& bus, const input::Received& received) {
   has_seen_cluster_ |= shows_formed_cluster(pong);
   if (Node* node = bus.members.find(pong.sender)) {
     if (node == &bus.myself() || node->is_connected) return;
-    NodeAddress moved = {.ip = pong.ip.empty() ? address.ip : std::string(pong.ip),
-                         .bus_port = pong.bus_port};
-    moved.set_ports(bus.settings.has_tls, pong.port, pong.other_port);
-    move_node(bus, *node, moved);
+    move_node(bus, *node, address_of_sender(bus, pong, address.ip));
   } else if (is_new(bus) && !pong.is_down) {
-    bus.note("Joining the cluster of seed " + address.ip + ":" +
-             to_text(address.first_port(bus.settings.has_tls)));
+    bus.note(formatted("Joining the cluster of seed {}:{}", address.ip,
+                       address.first_port(bus.settings.has_tls)));
     begin_handshake(bus, address, true);
   }
 }

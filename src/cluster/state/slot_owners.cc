@@ -1,5 +1,6 @@
 #include "cluster/state/slot_owners.h"
 
+#include "base/format.h"
 #include "cluster/backups/own_replica_set.h"
 #include "cluster/ownership/slot_changes.h"
 #include "cluster/state/roles.h"
@@ -156,8 +157,8 @@ void resolve_collision(BusContext& bus, const Node& sender) {
   }
   if (sender.id < myself.id) return;
   myself.config_epoch = ++bus.current_epoch;
-  bus.note("Node " + sender.label() + " has the same epoch, so this node takes " +
-               std::to_string(myself.config_epoch),
+  bus.note(formatted("Node {} has the same epoch, so this node takes {}", sender.label(),
+                     myself.config_epoch),
            log::Level::kVerbose);
   bus.changed();
 }

@@ -19,7 +19,6 @@ NodeView node_view(const BusContext& bus, const Node& node) {
           .flags = node.flags,
           .is_connected = is_myself || node.is_connected,
           .keeps_records = node.keeps_records(),
-          .predates_records = node.predates_records(),
           .ping_sent_ms = bus.to_unix_ms(node.awaited_ms),
           .pong_received_ms = bus.to_unix_ms(node.pong_ms),
           .config_epoch = node.head().config_epoch,

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "cluster/majority.h"
-
 namespace cobnut::cluster {
 namespace {
 

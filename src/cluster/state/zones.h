@@ -1,8 +1,8 @@
 // Counts nodes by their availability-zone, so that joining can put the copies of a replica set into
 // different zones. Owner: the bus thread.
 //
-// All nodes must work out the same next step, and those of older versions know no zones. So every
-// count is 0 unless each node that balances has told a zone.
+// All nodes must work out the same next step, and some may have no zone. So every count is 0 unless
+// each node that balances has told a zone.
 #pragma once
 
 #include <map>

@@ -144,8 +144,7 @@ void Effects::end_part() {
 
 void Effects::clear() {
   ignores_expiry_ = has_weaker_maps_ = log_lacks_keys_ = has_unlogged_ = false;
-  has_outbox_records_ = restarts_ttls_ = logs_map_ttl_ = false;
-  keyless_format_ = 0;
+  has_outbox_records_ = has_keyless_records_ = restarts_ttls_ = false;
   outbox_puts_.clear();
   moved_in_.clear();
   listeners_ = nullptr;
@@ -408,7 +407,7 @@ void Effects::write_value_of(Keyspace& keyspace, int db, const Key& key, Found f
   record.has_map_ttl |= repeats_map_ttl_;
   append(record, {&keyspace, found.entry});
   if (!found->is_sticky()) return;
-  // For replicas, and for format 1 of the log. The key keeps its place, which has Record::kStays.
+  // Replicas need this command. The key keeps its place, which has Record::kStays.
   const Bytes stick[] = {"STICK", key.bytes};
   append({.db = static_cast<uint16_t>(db), .argv = stick});
 }
@@ -422,12 +421,12 @@ void Effects::write_function(std::span<const Bytes> argv) {
   if (!with_records_) return;
   argv_.assign(argv.begin(), argv.end());
   argv_[0] = "FUNCTION";  // the administrator may have renamed it
-  write_without_key(argv_, 1);
+  write_without_key(argv_);
 }
 
-void Effects::write_without_key(std::span<const Bytes> argv, uint16_t log_format) {
+void Effects::write_without_key(std::span<const Bytes> argv) {
   if (!with_records_) return;
-  keyless_format_ = std::max(keyless_format_, log_format);
+  has_keyless_records_ = true;
   append({.key_index = 0, .argv = argv});
 }
 
@@ -462,7 +461,6 @@ void Effects::append(Record record, Subject subject) {
     record.is_unlogged |= !maps().policy_of(record.db, record.key_name()).is_logged;
     has_unlogged_ |= record.is_unlogged;
   }
-  logs_map_ttl_ |= record.has_map_ttl && !record.is_unlogged;
   record.is_log_only = next_is_log_only_;
   if (joins_) record.flags |= Record::kJoined;
   joins_ = true;

@@ -139,12 +139,10 @@ class Effects final : public MutationListener {
   const MapTable& maps() const;                        // REQUIRES: a shard is attached
   bool has_unlogged() const { return has_unlogged_; }  // Record::is_unlogged
   bool has_outbox_records() const { return has_outbox_records_; }
-  // The log format that the records of side data without a key need; 0: there are none.
-  uint16_t keyless_format() const { return keyless_format_; }
+  bool has_keyless_records() const { return has_keyless_records_; }  // write_without_key()
   std::span<const Key> outbox_puts() const { return outbox_puts_; }  // keys with a new entry
   bool has_weaker_maps() const { return has_weaker_maps_; }          // MapTable::Sets::weaker
   bool restarts_ttls() const { return restarts_ttls_; }              // MapTable::Sets::ttl_on_write
-  bool logs_map_ttl() const { return logs_map_ttl_; }  // the log gets a Record::has_map_ttl
 
   // -- for the thread that holds shards
   void begin(const ChangeListeners& listeners);
@@ -229,6 +227,10 @@ class Effects final : public MutationListener {
   void note_push(size_t elements);
   // The records between these calls are replayed atomically. The calls nest: EXEC may run scripts.
   void begin_transaction() { transaction_depth_++; }
+  // Makes room for so many more bytes of records, so that their buffer is not copied as it grows.
+  void expect_records(size_t bytes) {
+    if (with_records_) records_.text().reserve(records_.text().size() + bytes);
+  }
   void end_transaction() { joins_ &= --transaction_depth_ > 0; }
 
   // -- for commands and their rows: Keys::effects() has the object, or nullptr
@@ -251,7 +253,7 @@ class Effects final : public MutationListener {
   // changes.
   void write_function(std::span<const Bytes> argv);
   // Writes a record that concerns no key and no database. REQUIRES: the same.
-  void write_without_key(std::span<const Bytes> argv, uint16_t log_format);
+  void write_without_key(std::span<const Bytes> argv);
   // Writes an outbox record, whose key is argv[1]. The log gets it, whatever the key's map says.
   // `put` is the key if the record creates an outbox entry, which replies about the key wait for.
   void write_outbox(std::span<const Bytes> argv, const Key* put = nullptr);
@@ -356,9 +358,8 @@ class Effects final : public MutationListener {
   bool log_lacks_keys_ = false;  // some map has no persistence, or is refilled
   bool has_unlogged_ = false;
   bool restarts_ttls_ = false;
-  bool logs_map_ttl_ = false;
   bool has_outbox_records_ = false;
-  uint16_t keyless_format_ = 0;
+  bool has_keyless_records_ = false;
   std::vector<Key> outbox_puts_;
   uint64_t first_outbox_number_ = 0;
   std::vector<Moved> moved_in_;

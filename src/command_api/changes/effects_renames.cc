@@ -17,7 +17,7 @@ namespace cobnut {
 namespace {
 
 // Plain bytes in memory. At a kRename, a thread of a start may have to wait for another one. It
-// loads a value of up to this size instead, and the log needs no format 3 for it.
+// loads a value of up to this size instead.
 constexpr size_t kRenamedWholeBytesMax = 16 << 10;
 
 bool is_renamed_whole(const Entry& entry) {

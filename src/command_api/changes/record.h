@@ -15,9 +15,6 @@
 //   0 to 7 zero bytes
 //
 // Numbers are little endian. A text is its length and its bytes; lengths and counts are LEB128.
-// Format 1 of the AOF knows kCommand, kValue and kCompaction with the flags kMade, kGone and
-// kJoined, and format 2 the rest except kRename and kPiece, which need the formats 3 and 8.
-// Record::has_map_ttl needs format 4.
 #pragma once
 
 #include <cstdint>

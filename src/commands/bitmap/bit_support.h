@@ -17,8 +17,7 @@ inline std::optional<uint64_t> bit_offset_argument(Context& cx, std::optional<in
   if (offset && *offset >= 0 &&
       (cx.client.replays || *offset >> 3 < cx.server.options.current().proto_max_bulk_len))
     return static_cast<uint64_t>(*offset);
-  cx.reply.error(err::kBitOffset);
-  return std::nullopt;
+  return nothing(cx, err::kBitOffset);
 }
 
 // The bytes of a string that bits are about to be written to, at least `bytes` long, raw from now

@@ -41,8 +41,7 @@ std::optional<FieldType> type_argument(Context& cx, Bytes arg) {
     if (bits && *bits >= 1 && *bits <= (is_signed ? 64 : 63))
       return FieldType{is_signed, static_cast<unsigned>(*bits)};
   }
-  cx.reply.error(err::kBitfieldType);
-  return std::nullopt;
+  return nothing(cx, err::kBitfieldType);
 }
 
 // "100": a bit; "#100": so many fields of this type.

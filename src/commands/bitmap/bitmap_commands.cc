@@ -25,9 +25,8 @@ void cmd_getbit(Context& cx, Args args) {
 void cmd_setbit(Context& cx, Args args) {
   const std::optional<uint64_t> offset = bit_offset_argument(cx, parse_int(args[2]));
   if (!offset) return;
-  const std::optional<int64_t> bit = integer_argument(cx, args[3], err::kBitValue);
+  const std::optional<int64_t> bit = bounded_argument(cx, args[3], err::kBitValue, 0, 1);
   if (!bit) return;
-  if (*bit != 0 && *bit != 1) return cx.reply.error(err::kBitValue);
   const Key key = args.key();
   const Found found = cx.keys.edit(key);
   if (!string_or_absent(cx, found)) return;
@@ -48,8 +47,7 @@ void cmd_setbit(Context& cx, Args args) {
 bool range_unit_argument(Context& cx, Bytes arg, bool* in_bits) {
   *in_bits = equal_ignore_case(arg, "bit");
   if (*in_bits || equal_ignore_case(arg, "byte")) return true;
-  cx.reply.error(err::kSyntax);
-  return false;
+  return failed(cx, err::kSyntax);
 }
 
 struct BitRange {
@@ -78,10 +76,7 @@ struct RangeArguments {
 // Nothing: the error is replied.
 std::optional<RangeArguments> range_arguments(Context& cx, std::span<const Bytes> argv) {
   RangeArguments range;
-  if (argv.size() > 3) {
-    cx.reply.error(err::kSyntax);
-    return std::nullopt;
-  }
+  if (argv.size() > 3) return nothing(cx, err::kSyntax);
   if (!argv.empty()) {
     const std::optional<int64_t> start = integer_argument(cx, argv[0]);
     if (!start) return std::nullopt;

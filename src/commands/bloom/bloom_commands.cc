@@ -70,10 +70,7 @@ class FilterEdit {
     if (!plan.has_seed) seeding.error_rate = std::min(seeding.error_rate, kRedisErrorRateMax);
     if (plan.is_of_valkey && !plan.has_seed) std::ranges::generate(seeding.seed, fast_random);
     const auto layer = first_layer(head, static_cast<uint64_t>(plan.capacity), seeding.error_rate);
-    if (!layer) {
-      cx_.reply.error("ERR could not create filter");
-      return false;
-    }
+    if (!layer) return failed(cx_, "ERR could not create filter");
     if (!create(blob_without_layers(head, seeding), {&*layer, 1})) return false;
     if (cx_.keys.effects() != nullptr) record_creation(head, plan);
     found_ = cx_.keys.peek(key_);
@@ -135,15 +132,9 @@ class FilterEdit {
 
   // After one failure it tries no more, so the items that were added are the first ones.
   bool grow() {
-    if (!filter().head().scales) {
-      cx_.reply.error("ERR non scaling filter is full");
-      return false;
-    }
+    if (!filter().head().scales) return failed(cx_, "ERR non scaling filter is full");
     const std::optional<bloom::Layer> layer = filter().next_layer();
-    if (!layer || cx_.reply.failed()) {
-      cx_.reply.error("ERR problem inserting into filter");
-      return false;
-    }
+    if (!layer || cx_.reply.failed()) return failed(cx_, "ERR problem inserting into filter");
     const size_t end = filter().blob().size(), bytes = end + sizeof *layer + layer->bytes();
     if (!may_store_module_value(cx_, key_, bytes) || !reserve_for_write(cx_, bytes - end, 0))
       return false;

@@ -1,8 +1,7 @@
 // The BF commands that read. Their errors have Redis's words.
 #include <algorithm>
-#include <cinttypes>
-#include <cstdio>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "commands/bloom/bloom_support.h"
@@ -16,10 +15,7 @@ namespace {
 // Nothing: the error is replied.
 std::optional<bloom::Filter> existing_filter(Context& cx, const Key& key) {
   const Entry* const entry = cx.keys.read(key);
-  if (entry == nullptr) {
-    cx.reply.error(err::kBloomAbsent);
-    return std::nullopt;
-  }
+  if (entry == nullptr) return nothing(cx, err::kBloomAbsent);
   if (!type_or_absent(cx, entry, Type::kBloom)) return std::nullopt;
   return bloom::filter_of(*entry);
 }
@@ -84,13 +80,10 @@ void cmd_bf_debug(Context& cx, Args args) {
   int number = 0;
   filter->each_layer([&](const bloom::Layer& layer, Bytes bits) {
     const bool is_of_redis = filter->head().kind == bloom::Flavor::kRedis;
-    char line[256];
-    snprintf(line, sizeof line,
-             "bytes:%zu bits:%" PRIu64 " hashes:%" PRIu64 " hashwidth:64 capacity:%" PRIu64
-             " size:%" PRIu64 " ratio:%g",
-             bits.size(), layer.bits, layer.hashes, layer.capacity, layer.items,
-             is_of_redis ? layer.error_rate : filter->seeding().rate_of_layer(number++));
-    cx.reply.bulk(line);
+    cx.reply.bulk(
+        formatted("bytes:{} bits:{} hashes:{} hashwidth:64 capacity:{} size:{} ratio:{:g}",
+                  bits.size(), layer.bits, layer.hashes, layer.capacity, layer.items,
+                  is_of_redis ? layer.error_rate : filter->seeding().rate_of_layer(number++)));
   });
 }
 

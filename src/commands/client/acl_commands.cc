@@ -33,16 +33,11 @@ std::vector<Bytes> names_in_category(const AclCategory& category) {
   return names;
 }
 
-void reply_bulks(Context& cx, std::span<const Bytes> argv) {
-  cx.reply.array(argv.size());
-  for (const Bytes arg : argv) cx.reply.bulk(arg);
-}
-
 void cmd_acl_cat(Context& cx, Args args) {
   constexpr int kShownMax = 128;
   if (args.size() > 3) return reply_subcommand_syntax(cx, args);
   const std::span<const std::string_view> known = acl_categories();
-  if (args.size() == 2) return reply_bulks(cx, known);
+  if (args.size() == 2) return reply_bulk_array(cx.reply, known);
   const auto category =
       std::ranges::find_if(known, [&](Bytes name) { return equal_ignore_case(name, args[2]); });
   if (category == known.end())
@@ -78,15 +73,10 @@ void cmd_acl_list(Context& cx, Args) {
   for (const auto& [name, user] : users) cx.reply.bulk(kWithRules ? acl::user_line(*user) : name);
 }
 
-void reply_acl_field(Reply& reply, Bytes name, Bytes text) {
-  reply.bulk(name);
-  reply.bulk(text);
-}
-
 void reply_selector_fields(Reply& reply, const acl::Selector& selector) {
-  reply_acl_field(reply, "commands", selector.commands_text());
-  reply_acl_field(reply, "keys", selector.keys_text());
-  reply_acl_field(reply, "channels", selector.channels_text());
+  reply_pair(reply, "commands", selector.commands_text());
+  reply_pair(reply, "keys", selector.keys_text());
+  reply_pair(reply, "channels", selector.channels_text());
 }
 
 void cmd_acl_getuser(Context& cx, Args args) {
@@ -94,12 +84,9 @@ void cmd_acl_getuser(Context& cx, Args args) {
   if (user == nullptr) return cx.reply.null();
   cx.reply.map(6);
   cx.reply.bulk("flags");
-  const std::vector<Bytes> flags = user->flags();
-  cx.reply.set(flags.size());
-  for (const Bytes flag : flags) cx.reply.bulk(flag);
+  reply_bulk_set(cx.reply, user->flags());
   cx.reply.bulk("passwords");
-  cx.reply.array(user->password_hashes().size());
-  for (const std::string& hash : user->password_hashes()) cx.reply.bulk(hash);
+  reply_bulk_array(cx.reply, user->password_hashes());
   reply_selector_fields(cx.reply, user->root());
   cx.reply.bulk("selectors");
   cx.reply.array(user->selectors().size());
@@ -139,7 +126,7 @@ void shards_for_rights(const Server& server, Args, ShardSet& wanted) {
 void log_warnings_about_rules(Server& server, const acl::UserList& users) {
   const acl::RuleContext context = server.users.rule_context(server.options.current());
   for (const std::string& warning : warnings_about_rules(users, context.catalog))
-    log::warning("config", "%s", warning.c_str());
+    log::warning("config", "{}", warning);
 }
 
 using UserNames = std::set<SettingName>;
@@ -239,7 +226,7 @@ void cmd_acl_save(Context& cx, Args) {
   if (options.aclfile.empty()) return cx.reply.error(err::kNoAclFile);
   const Status written = write_aclfile(options.aclfile, cx.server.users);
   if (!written.ok()) {
-    log::warning("config", "ACL SAVE: %s; the file is as it was", written.error().c_str());
+    log::warning("config", "ACL SAVE: {}; the file is as it was", written.error());
     return cx.reply.error("ERR " + written.error());
   }
   note_files_in_force(cx.server, options, cx.server.users.all());
@@ -250,22 +237,18 @@ void cmd_acl_save(Context& cx, Args) {
 
 void reply_denial(Reply& reply, const acl::DenialLog::Entry& entry, int64_t now_ms) {
   constexpr Bytes kReasonNames[acl::kReasons] = {"auth", "command", "key", "channel", "tls-cert"};
-  const auto number_field = [&](Bytes name, auto number) {
-    reply.bulk(name);
-    reply.integer(static_cast<int64_t>(number));
-  };
   reply.map(10);
-  number_field("count", entry.count);
-  reply_acl_field(reply, "reason", kReasonNames[static_cast<size_t>(entry.reason)]);
-  reply_acl_field(reply, "context", entry.context);
-  reply_acl_field(reply, "object", entry.object);
-  reply_acl_field(reply, "username", entry.user);
+  reply_pair(reply, "count", entry.count);
+  reply_pair(reply, "reason", kReasonNames[static_cast<size_t>(entry.reason)]);
+  reply_pair(reply, "context", entry.context);
+  reply_pair(reply, "object", entry.object);
+  reply_pair(reply, "username", entry.user);
   reply.bulk("age-seconds");
   reply.real(static_cast<double>(now_ms - entry.updated_ms) / 1000);
-  reply_acl_field(reply, "client-info", entry.client);
-  number_field("entry-id", entry.id);
-  number_field("timestamp-created", entry.created_ms);
-  number_field("timestamp-last-updated", entry.updated_ms);
+  reply_pair(reply, "client-info", entry.client);
+  reply_pair(reply, "entry-id", entry.id);
+  reply_pair(reply, "timestamp-created", entry.created_ms);
+  reply_pair(reply, "timestamp-last-updated", entry.updated_ms);
 }
 
 void cmd_acl_log(Context& cx, Args args) {
@@ -285,35 +268,32 @@ void cmd_acl_log(Context& cx, Args args) {
   for (const acl::DenialLog::Entry& entry : entries) reply_denial(cx.reply, entry, now_ms);
 }
 
-void cmd_acl_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "CAT [<category>]",
-      "    The categories of commands, or the commands in one of them.",
-      "DELUSER <username> [<username> ...]",
-      "    Delete users, and close their connections.",
-      "DRYRUN <username> <command> [<arg> ...]",
-      "    Whether the user may run the request. It is not run.",
-      "GENPASS [<bits>]",
-      "    A random password of 256 bits, or of as many as you say.",
-      "GETUSER <username>",
-      "    The flags, password hashes and rights of a user.",
-      "LIST",
-      "    All users with their rules, as an aclfile has them.",
-      "LOAD",
-      "    Replace all users by those of the aclfile.",
-      "LOG [<count> | RESET]",
-      "    The latest logins and requests that were refused, or forget them.",
-      "SAVE",
-      "    Write all users to the aclfile.",
-      "SETUSER <username> [<rule> ...]",
-      "    Make a user, or change it by these rules.",
-      "USERS",
-      "    The names of all users.",
-      "WHOAMI",
-      "    The user of this connection.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kAclHelp[] = {
+    "CAT [<category>]",
+    "    The categories of commands, or the commands in one of them.",
+    "DELUSER <username> [<username> ...]",
+    "    Delete users, and close their connections.",
+    "DRYRUN <username> <command> [<arg> ...]",
+    "    Whether the user may run the request. It is not run.",
+    "GENPASS [<bits>]",
+    "    A random password of 256 bits, or of as many as you say.",
+    "GETUSER <username>",
+    "    The flags, password hashes and rights of a user.",
+    "LIST",
+    "    All users with their rules, as an aclfile has them.",
+    "LOAD",
+    "    Replace all users by those of the aclfile.",
+    "LOG [<count> | RESET]",
+    "    The latest logins and requests that were refused, or forget them.",
+    "SAVE",
+    "    Write all users to the aclfile.",
+    "SETUSER <username> [<rule> ...]",
+    "    Make a user, or change it by these rules.",
+    "USERS",
+    "    The names of all users.",
+    "WHOAMI",
+    "    The user of this connection.",
+};
 
 // Rules hold passwords, and a name may be one that was typed in the wrong place.
 bool acl_arg_secret(Args, size_t arg_index) { return arg_index >= 2; }
@@ -369,13 +349,7 @@ constexpr CommandSpec kAclTable[] = {
      .syntax = "username",
      .history = "6.2.0 Channels.\n7.0.0 Selectors. Keys and channels as rules.\n",
      .secret = acl_arg_secret},
-    {.name = "acl|help",
-     .run = cmd_acl_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "6.0.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of ACL."},
+    help_row<kAclHelp>("acl|help", "Explains the subcommands of ACL.", "6.0.0"),
     {.name = "acl|list",
      .run = cmd_acl_list<true>,
      .arity = 2,

@@ -82,8 +82,7 @@ void cmd_client_kill(Context& cx, Args args) {
 std::optional<bool> on_or_off(Context& cx, Bytes arg) {
   if (equal_ignore_case(arg, "on")) return true;
   if (equal_ignore_case(arg, "off")) return false;
-  cx.reply.error(err::kSyntax);
-  return std::nullopt;
+  return nothing(cx, err::kSyntax);
 }
 
 // As on Valkey, the flag outlasts the end of import-mode.

@@ -23,17 +23,13 @@ struct TrackingOptions {
 
 // False: the error is replied.
 bool parse_redirect(Context& cx, Bytes arg, TrackingMode* mode) {
-  if (mode->redirect != nullptr) {
-    cx.reply.error(err::kRedirectOnce);
-    return false;
-  }
+  if (mode->redirect != nullptr) return failed(cx, err::kRedirectOnce);
   const std::optional<int64_t> id = integer_argument(cx, arg);
   if (!id) return false;
   mode->redirect = cx.server.clients.find(static_cast<uint64_t>(*id));
   // The link to a replica or a master is listed as a client, but it cannot take messages.
   if (mode->redirect != nullptr && mode->redirect->peer == ClientInfo::Peer::kNone) return true;
-  cx.reply.error(err::kRedirectNobody);
-  return false;
+  return failed(cx, err::kRedirectNobody);
 }
 
 // Nothing: the error is replied.
@@ -54,8 +50,7 @@ std::optional<TrackingOptions> parse_tracking_options(Context& cx, Args args) {
     } else if (equal_ignore_case(args[i], "noloop")) {
       wanted.mode.no_loop = true;
     } else {
-      cx.reply.error(err::kSyntax);
-      return std::nullopt;
+      return nothing(cx, err::kSyntax);
     }
   }
   if (wanted.opt_in) wanted.mode.choice = Choice::kOptIn;
@@ -158,10 +153,8 @@ void cmd_client_trackinginfo(Context& cx, Args) {
     flags.emplace_back("broken_redirect");
   cx.reply.map(3);
   cx.reply.bulk("flags");
-  cx.reply.set(flags.size());
-  for (const Bytes flag : flags) cx.reply.bulk(flag);
-  cx.reply.bulk("redirect");
-  cx.reply.integer(cx.client.info->redirect.load(std::memory_order_relaxed));
+  reply_bulk_set(cx.reply, flags);
+  reply_pair(cx.reply, "redirect", cx.client.info->redirect.load(std::memory_order_relaxed));
   cx.reply.bulk("prefixes");
   const size_t prefixes = mode ? mode->prefixes.size() : 0;
   cx.reply.array(prefixes);

@@ -87,33 +87,23 @@ bool ClientFilter::read_ids(Context& cx, Args args, size_t* at, For what, Criter
     const bool is_option = what == For::kKill || known(args[*at], &field, &negated) ||
                            equal_ignore_case(args[*at], "skipme");
     if (!id && is_option && !criterion->ids.empty()) return true;
-    if (!id || (what == For::kKill && *id < 1)) {
-      cx.reply.error(error);
-      return false;
-    }
+    if (!id || (what == For::kKill && *id < 1)) return failed(cx, error);
     criterion->ids.push_back(*id);
   }
   return true;
 }
 
-bool ClientFilter::read_number(Context& cx, Bytes value, For, Criterion* criterion) {
-  struct Texts {
-    Bytes not_integer, range;
-  };
-  const bool age = criterion->field == Field::kAge;
-  const Texts texts = age ? Texts{err::kMaxAgeNotInteger, err::kMaxAgeRange}
-                          : Texts{err::kIdleNotInteger, err::kIdleRange};
+bool ClientFilter::read_number(Context& cx, Bytes value, Criterion* criterion) {
   if (criterion->field == Field::kDatabase) {
     const std::optional<int> db = database_argument(cx, value);
     criterion->number = db.value_or(0);
     return db.has_value();
   }
-  const std::optional<int64_t> number = integer_argument(cx, value, texts.not_integer);
+  const bool age = criterion->field == Field::kAge;
+  const std::optional<int64_t> number =
+      integer_argument(cx, value, age ? err::kMaxAgeNotInteger : err::kIdleNotInteger);
   if (!number) return false;
-  if (*number < 1) {
-    cx.reply.error(texts.range);
-    return false;
-  }
+  if (*number < 1) return failed(cx, age ? err::kMaxAgeRange : err::kIdleRange);
   criterion->number = *number;
   return true;
 }
@@ -145,7 +135,7 @@ bool ClientFilter::read_value(Context& cx, Args args, size_t* at, For what, Crit
     case Field::kDatabase:
     case Field::kAge:
     case Field::kIdle:
-      return read_number(cx, value, what, criterion);
+      return read_number(cx, value, criterion);
     default:
       return true;
   }
@@ -155,22 +145,18 @@ bool ClientFilter::read_value(Context& cx, Args args, size_t* at, For what, Crit
 std::optional<ClientFilter> ClientFilter::parse(Context& cx, Args args, For what) {
   ClientFilter filter;
   filter.skip_me_ = what == For::kKill;
-  const auto refuse = [&] {
-    cx.reply.error(err::kSyntax);
-    return std::nullopt;
-  };
   for (size_t i = 2; i < args.size();) {
     const Bytes option = args[i++];
-    if (i == args.size()) return refuse();
+    if (i == args.size()) return nothing(cx, err::kSyntax);
     if (equal_ignore_case(option, "skipme")) {
       const bool yes = equal_ignore_case(args[i], "yes");
-      if (!yes && !equal_ignore_case(args[i], "no")) return refuse();
+      if (!yes && !equal_ignore_case(args[i], "no")) return nothing(cx, err::kSyntax);
       filter.skip_me_ = yes;
       i++;
       continue;
     }
     Criterion criterion{};
-    if (!known(option, &criterion.field, &criterion.negated)) return refuse();
+    if (!known(option, &criterion.field, &criterion.negated)) return nothing(cx, err::kSyntax);
     if (!read_value(cx, args, &i, what, &criterion)) return std::nullopt;
     std::erase_if(filter.criteria_, [&](const Criterion& other) {
       return other.field == criterion.field && other.negated == criterion.negated;

@@ -42,7 +42,7 @@ class ClientFilter {
   static bool known(Bytes option, Field* field, bool* negated);
   static bool read_value(Context& cx, Args args, size_t* at, For what, Criterion* criterion);
   static bool read_ids(Context& cx, Args args, size_t* at, For what, Criterion* criterion);
-  static bool read_number(Context& cx, Bytes value, For what, Criterion* criterion);
+  static bool read_number(Context& cx, Bytes value, Criterion* criterion);
   static bool holds(Context& cx, const Criterion& criterion, const ClientInfo& info,
                     int64_t now_ms);
 

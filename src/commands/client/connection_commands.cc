@@ -63,8 +63,7 @@ void cmd_quit(Context& cx, Args) {
 // False: the error is replied, and the client stays what it was.
 bool authenticate(Context& cx, Bytes command, Bytes user, Bytes password) {
   if (cx.server.users.log_in(*cx.session, user, password, command)) return true;
-  cx.reply.error(err::kWrongPass);
-  return false;
+  return failed(cx, err::kWrongPass);
 }
 
 void cmd_auth(Context& cx, Args args) {
@@ -124,23 +123,15 @@ void cmd_hello(Context& cx, Args args) {
 
   const std::string& zone = cx.server.options.current().availability_zone;
   cx.reply.map(zone.empty() ? 7 : 8);
-  cx.reply.bulk("server");
-  cx.reply.bulk("redis");  // clients look at it
-  cx.reply.bulk("version");
-  cx.reply.bulk(redis_version());
-  cx.reply.bulk("proto");
-  cx.reply.integer(cx.session->client.resp);
-  cx.reply.bulk("id");
-  cx.reply.integer(static_cast<int64_t>(cx.session->client.id));
-  cx.reply.bulk("mode");
-  cx.reply.bulk(cx.server.cluster.shows_slots() ? "cluster" : "standalone");
-  cx.reply.bulk("role");
-  cx.reply.bulk(cx.server.replication.is_replica.load() ? "replica" : "master");
+  reply_pair(cx.reply, "server", "redis");  // clients look at it
+  reply_pair(cx.reply, "version", redis_version());
+  reply_pair(cx.reply, "proto", cx.session->client.resp);
+  reply_pair(cx.reply, "id", cx.session->client.id);
+  reply_pair(cx.reply, "mode", cx.server.cluster.shows_slots() ? "cluster" : "standalone");
+  reply_pair(cx.reply, "role", cx.server.replication.is_replica.load() ? "replica" : "master");
   cx.reply.bulk("modules");
   reply_modules(cx.reply);
-  if (zone.empty()) return;
-  cx.reply.bulk("availability_zone");
-  cx.reply.bulk(zone);
+  if (!zone.empty()) reply_pair(cx.reply, "availability_zone", zone);
 }
 
 bool hello_arg_secret(Args args, size_t arg_index) {

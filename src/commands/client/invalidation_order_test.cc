@@ -4,6 +4,7 @@
 
 #include "commands/testing/test_clients.h"
 #include "executor/testing/test_stores.h"
+#include "server_state/stores.h"
 
 namespace cobnut::testing {
 namespace {

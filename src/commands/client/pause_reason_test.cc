@@ -63,10 +63,9 @@ constexpr WriteCase kWaysToWrite[] = {
 
 // The exceptions, which pause_reason.cc explains.
 bool lets_pass(PauseReason reason, const WriteCase& write) {
-  constexpr PauseSet kSpareGranted = {PauseReason::kLogBehind,   PauseReason::kReplicasBehind,
-                                      PauseReason::kSaverBehind, PauseReason::kEvictionBehind,
-                                      PauseReason::kMapBehind,   PauseReason::kIndexBehind,
-                                      PauseReason::kTargetBehind};
+  constexpr PauseSet kSpareGranted = {PauseReason::kReplicasBehind, PauseReason::kSaverBehind,
+                                      PauseReason::kEvictionBehind, PauseReason::kMapBehind,
+                                      PauseReason::kIndexBehind,    PauseReason::kTargetBehind};
   const bool is_script =
       (std::string(write.before) + write.request).find("EVAL") != std::string::npos;
   if (reason == PauseReason::kSubscribersBehind)

@@ -123,39 +123,33 @@ void cmd_pubsub_channels(Context& cx, Args args) {
   if (args.size() > 3) return reply_wrong_arity(cx);
   const std::vector<std::string> names =
       cx.server.channels.active(kKind, args.size() == 3 ? args[2] : Bytes("*"));
-  cx.reply.array(names.size());
-  for (const std::string& name : names) cx.reply.bulk(name);
+  reply_bulk_array(cx.reply, names);
 }
 
 template <ChannelKind kKind>
 void cmd_pubsub_numsub(Context& cx, Args args) {
   const std::span<const Bytes> names = args.argv().subspan(2);
   cx.reply.array(2 * names.size());
-  for (const Bytes name : names) {
-    cx.reply.bulk(name);
-    cx.reply.integer(static_cast<int64_t>(cx.server.channels.subscribers(kKind, name)));
-  }
+  for (const Bytes name : names)
+    reply_pair(cx.reply, name, cx.server.channels.subscribers(kKind, name));
 }
 
 void cmd_pubsub_numpat(Context& cx, Args) {
   cx.reply.integer(static_cast<int64_t>(cx.server.channels.count(ChannelKind::kPattern)));
 }
 
-void cmd_pubsub_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "CHANNELS [<pattern>]",
-      "    Return the channels that have subscribers and match the pattern, by default all.",
-      "NUMPAT",
-      "    Return how many patterns have subscribers.",
-      "NUMSUB [<channel> ...]",
-      "    Return how many clients have subscribed to each channel, patterns not counted.",
-      "SHARDCHANNELS [<pattern>]",
-      "    Return the shard channels that have subscribers and match the pattern.",
-      "SHARDNUMSUB [<shardchannel> ...]",
-      "    Return how many clients have subscribed to each shard channel.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kPubsubHelp[] = {
+    "CHANNELS [<pattern>]",
+    "    Return the channels that have subscribers and match the pattern, by default all.",
+    "NUMPAT",
+    "    Return how many patterns have subscribers.",
+    "NUMSUB [<channel> ...]",
+    "    Return how many clients have subscribed to each channel, patterns not counted.",
+    "SHARDCHANNELS [<pattern>]",
+    "    Return the shard channels that have subscribers and match the pattern.",
+    "SHARDNUMSUB [<shardchannel> ...]",
+    "    Return how many clients have subscribed to each shard channel.",
+};
 
 // ---- rows
 
@@ -172,13 +166,7 @@ constexpr CommandSpec kPubsubTable[] = {
      .complexity = "O(N) where N is the number of channels with a subscriber",
      .summary = "Returns the channels that have subscribers.",
      .syntax = "[pattern]"},
-    {.name = "pubsub|help",
-     .run = cmd_pubsub_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "6.2.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of PUBSUB."},
+    help_row<kPubsubHelp>("pubsub|help", "Explains the subcommands of PUBSUB.", "6.2.0"),
     {.name = "pubsub|numpat",
      .run = cmd_pubsub_numpat,
      .arity = 2,

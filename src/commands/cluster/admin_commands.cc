@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
+#include "commands/cluster/slot_commands.h"
 #include "config/option_checks.h"
 #include "executor/deferred/deferred_reply.h"
 #include "server_state/cluster.h"
@@ -51,10 +52,8 @@ void submit_to_bus(Context& cx, Args args, AdminRequest request) {
 namespace {
 
 std::optional<uint16_t> slot_argument(Context& cx, Bytes arg) {
-  const int64_t slot = parse_int(arg).value_or(-1);
-  if (slot >= 0 && slot < kSlots) return static_cast<uint16_t>(slot);
-  cx.reply.error(err::kSlotOutOfRange);
-  return std::nullopt;
+  if (const std::optional<uint32_t> slot = parse_slot(arg)) return static_cast<uint16_t>(*slot);
+  return nothing(cx, err::kSlotOutOfRange);
 }
 
 // A range is one argument or two.

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "command_api/arguments.h"
 #include "command_api/scan_arguments.h"
 #include "command_api/scan_pace.h"
 #include "commands/cluster/slot_commands.h"
@@ -45,15 +46,9 @@ bool parse_cluster_scan(Context& cx, Args args, ClusterScan* scan) {
   for (size_t i = 2; i < args.size(); i += 2) {
     const auto option = args.argv().subspan(i, std::min<size_t>(2, args.size() - i));
     if (option.size() == 2 && equal_ignore_case(option[0], "slot")) {
-      if (scan->named_slot) {
-        cx.reply.error(err::kScanSlotTwice);
-        return false;
-      }
+      if (scan->named_slot) return failed(cx, err::kScanSlotTwice);
       scan->named_slot = parse_slot(option[1]);
-      if (!scan->named_slot) {
-        cx.reply.error(err::kSlotOutOfRange);
-        return false;
-      }
+      if (!scan->named_slot) return failed(cx, err::kSlotOutOfRange);
       scan->keep_to(*scan->named_slot);
     } else if (!parse_scan_arguments(cx, option, ScanExtra::kType, &scan->options)) {
       return false;
@@ -107,8 +102,7 @@ std::string scan_from(const Server& server, const ClusterScan& scan, const Clust
 void reply_page(Context& cx, Bytes cursor, std::span<const Bytes> keys = {}) {
   cx.reply.array(2);
   cx.reply.bulk(cursor);
-  cx.reply.array(keys.size());
-  for (const Bytes key : keys) cx.reply.bulk(key);
+  reply_bulk_array(cx.reply, keys);
 }
 
 }  // namespace

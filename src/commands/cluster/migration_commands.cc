@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "clients/session.h"
@@ -32,8 +33,8 @@ Status read_ranges(Args args, size_t* at, std::vector<SlotRange>* ranges) {
     if (first < 0 || first >= kSlots || last < 0 || last >= kSlots)
       return Error{"Invalid or out of range slot"};
     if (first > last) {
-      return Error{"Start slot number " + to_text(first) + " is greater than end slot number " +
-                   to_text(last) + "."};
+      return Error{
+          formatted("Start slot number {} is greater than end slot number {}.", first, last)};
     }
     ranges->push_back({static_cast<uint16_t>(first), static_cast<uint16_t>(last)});
   }
@@ -81,28 +82,20 @@ void cmd_cluster_cancelslotmigrations(Context& cx, Args) {
 
 void cmd_cluster_getslotmigrations(Context& cx, Args) {
   const std::vector<MigrationStats> migrations = slot_migrator_of(cx).migrations();
-  const auto text = [&](Bytes name, Bytes value) {
-    cx.reply.bulk(name);
-    cx.reply.bulk(value);
-  };
-  const auto number = [&](Bytes name, int64_t value) {
-    cx.reply.bulk(name);
-    cx.reply.integer(value);
-  };
   cx.reply.array(migrations.size());
   for (const MigrationStats& migration : migrations) {
     cx.reply.map(11);
-    text("name", migration.name);
-    text("operation", migration.is_import ? "IMPORT" : "EXPORT");
-    text("slot_ranges", migration.slots);
-    text("target_node", migration.target);
-    text("source_node", migration.source);
-    number("create_time", migration.created_s);
-    number("last_update_time", migration.updated_s);
-    number("last_ack_time", migration.acknowledged_s);
-    text("state", migration.state);
-    text("message", migration.message);
-    number("cow_size", 0);  // nothing forks
+    reply_pair(cx.reply, "name", migration.name);
+    reply_pair(cx.reply, "operation", migration.is_import ? "IMPORT" : "EXPORT");
+    reply_pair(cx.reply, "slot_ranges", migration.slots);
+    reply_pair(cx.reply, "target_node", migration.target);
+    reply_pair(cx.reply, "source_node", migration.source);
+    reply_pair(cx.reply, "create_time", migration.created_s);
+    reply_pair(cx.reply, "last_update_time", migration.updated_s);
+    reply_pair(cx.reply, "last_ack_time", migration.acknowledged_s);
+    reply_pair(cx.reply, "state", migration.state);
+    reply_pair(cx.reply, "message", migration.message);
+    reply_pair(cx.reply, "cow_size", 0);  // nothing forks
   }
 }
 

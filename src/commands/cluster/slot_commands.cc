@@ -6,15 +6,17 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "cluster/key_migration/mirrored_slots.h"
 #include "command_api/arguments.h"
 #include "commands/command_memory.h"
 #include "server_state/cluster_errors.h"
 #include "server_state/flush_log.h"
-#include "server_state/mirror.h"
 #include "server_state/server.h"
 #include "server_state/slot_migrations.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -63,10 +65,7 @@ void reply_rows(Context& cx, std::span<const SlotMetrics> rows) {
     cx.reply.array(2);
     cx.reply.integer(row.slot);
     cx.reply.map(metrics.size());
-    for (size_t i = 0; i < metrics.size(); i++) {
-      cx.reply.bulk(metrics[i]);
-      cx.reply.integer(static_cast<int64_t>(row.values[i]));
-    }
+    for (size_t i = 0; i < metrics.size(); i++) reply_pair(cx.reply, metrics[i], row.values[i]);
   }
 }
 
@@ -74,8 +73,8 @@ void slot_stats_of_range(Context& cx, Args args) {
   const std::optional<uint32_t> first = parse_slot(args[3]), last = parse_slot(args[4]);
   if (!first || !last) return cx.reply.error(err::kSlotOutOfRange);
   if (*first > *last) {
-    return cx.reply.error("ERR Start slot number " + std::to_string(*first) +
-                          " is greater than end slot number " + std::to_string(*last));
+    return cx.reply.error(
+        formatted("ERR Start slot number {} is greater than end slot number {}", *first, *last));
   }
   reply_rows(cx, slot_rows(cx, *first, *last));
 }
@@ -150,10 +149,7 @@ bool may_list_keys(Context& cx, uint32_t slot) {
   if (server.cluster.slots.state(slot) != SlotState::kMigrating ||
       !server.write_guards.has(WriteGuard::kStores))
     return true;
-  if (server.stores.awaits_fence()) {
-    cx.reply.error(err::kAwaitsFence);
-    return false;
-  }
+  if (server.stores.awaits_fence()) return failed(cx, err::kAwaitsFence);
   if (server.backups.replies_wait()) {
     server.shards[server.shards.index_of_slot(slot)]->log_needs.raise(
         AwaitedPositions::both(server.aof.log->appended()));
@@ -189,8 +185,7 @@ void cmd_cluster_getkeysinslot(Context& cx, Args args) {
   // The tool will now hand the slot over, which a row that is loaded meanwhile would prevent.
   if (names.empty() && *count > 0 && cx.server.cluster.slots.state(*slot) == SlotState::kMigrating)
     give_up_mirrored_slot(cx.server, *slot);
-  cx.reply.array(names.size());
-  for (const Bytes name : names) cx.reply.bulk(name);
+  reply_bulk_array(cx.reply, names);
 }
 
 // The log and replicas get a DEL for each key, in one transaction. Keys that an atomic migration

@@ -4,6 +4,7 @@
 #include <map>
 #include <numeric>
 
+#include "base/format.h"
 #include "cluster/nodes_text.h"
 #include "command_api/arguments.h"
 #include "server_state/cluster.h"
@@ -31,20 +32,10 @@ Nodes sorted_nodes(const ClusterView& view) {
   return nodes;
 }
 
-void reply_text_field(Reply& reply, Bytes name, Bytes value) {
-  reply.bulk(name);
-  reply.bulk(value);
-}
-
-void reply_number_field(Reply& reply, Bytes name, uint64_t value) {
-  reply.bulk(name);
-  reply.integer(static_cast<int64_t>(value));
-}
-
 // ---- INFO
 
 void add_line(std::string& text, const std::string& name, uint64_t value) {
-  text += name + ":" + std::to_string(value) + "\r\n";
+  text += formatted("{}:{}\r\n", name, value);
 }
 
 void add_message_counts(std::string& text, const BusMessageCounts& counts, const std::string& way) {
@@ -71,25 +62,25 @@ void reply_slots_node(Reply& reply, const NodeView& node, EndpointType type, boo
   const bool shows_ip = type != EndpointType::kIp;
   const bool shows_hostname = type != EndpointType::kHostname && !node.hostname.empty();
   reply.map(size_t{shows_ip} + size_t{shows_hostname});
-  if (shows_ip) reply_text_field(reply, "ip", node.ip);
-  if (shows_hostname) reply_text_field(reply, "hostname", node.hostname);
+  if (shows_ip) reply_pair(reply, "ip", node.ip);
+  if (shows_hostname) reply_pair(reply, "hostname", node.hostname);
 }
 
 void reply_shards_node(Reply& reply, const NodeView& node, EndpointType type) {
   const bool shows_tls = node.tls_port != 0, shows_plain = node.port != 0 || !shows_tls;
   reply.map(6 + size_t{shows_plain} + size_t{shows_tls} + size_t{!node.hostname.empty()});
-  reply_text_field(reply, "id", node.id);
-  if (shows_plain) reply_number_field(reply, "port", node.port);
-  if (shows_tls) reply_number_field(reply, "tls-port", node.tls_port);
-  reply_text_field(reply, "ip", node.ip);
-  reply_text_field(reply, "endpoint", endpoint_of(node, type));
-  if (!node.hostname.empty()) reply_text_field(reply, "hostname", node.hostname);
-  reply_text_field(reply, "role", node.has(node_flag::kReplica) ? "replica" : "master");
-  reply_number_field(reply, "replication-offset", node.offset);
+  reply_pair(reply, "id", node.id);
+  if (shows_plain) reply_pair(reply, "port", node.port);
+  if (shows_tls) reply_pair(reply, "tls-port", node.tls_port);
+  reply_pair(reply, "ip", node.ip);
+  reply_pair(reply, "endpoint", endpoint_of(node, type));
+  if (!node.hostname.empty()) reply_pair(reply, "hostname", node.hostname);
+  reply_pair(reply, "role", node.has(node_flag::kReplica) ? "replica" : "master");
+  reply_pair(reply, "replication-offset", node.offset);
   const Bytes health = node.has(node_flag::kFailed) ? "fail"
                        : is_loading(node)           ? "loading"
                                                     : "online";
-  reply_text_field(reply, "health", health);
+  reply_pair(reply, "health", health);
 }
 
 void reply_group(Reply& reply, Nodes nodes, EndpointType type) {
@@ -190,12 +181,12 @@ void cmd_cluster_links(Context& cx, Args) {
   cx.reply.array(links.size());
   for (const BusStats::Link& link : links) {
     cx.reply.map(6);
-    reply_text_field(cx.reply, "direction", link.is_outgoing ? "to" : "from");
-    reply_text_field(cx.reply, "node", link.node);
-    reply_number_field(cx.reply, "create-time", static_cast<uint64_t>(link.created_ms));
-    reply_text_field(cx.reply, "events", link.queued_bytes > 0 ? "rw" : "r");
-    reply_number_field(cx.reply, "send-buffer-allocated", link.queued_bytes);
-    reply_number_field(cx.reply, "send-buffer-used", link.queued_bytes);
+    reply_pair(cx.reply, "direction", link.is_outgoing ? "to" : "from");
+    reply_pair(cx.reply, "node", link.node);
+    reply_pair(cx.reply, "create-time", link.created_ms);
+    reply_pair(cx.reply, "events", link.queued_bytes > 0 ? "rw" : "r");
+    reply_pair(cx.reply, "send-buffer-allocated", link.queued_bytes);
+    reply_pair(cx.reply, "send-buffer-used", link.queued_bytes);
   }
 }
 

@@ -20,10 +20,7 @@ namespace cobnut {
 std::optional<geo::Coordinates> position_argument(Context& cx, Bytes longitude, Bytes latitude) {
   const auto x = parse_double(longitude);
   const auto y = x ? parse_double(latitude) : std::nullopt;
-  if (!y) {
-    cx.reply.error(err::kNotFloat);
-    return std::nullopt;
-  }
+  if (!y) return nothing(cx, err::kNotFloat);
   const geo::Coordinates position{*x, *y};
   if (geo::is_valid(position)) return position;
   cx.reply.error_format(err::kGeoPosition, *x, *y);

@@ -41,8 +41,7 @@ struct Search {
 std::optional<double> length_argument(Context& cx, Bytes text, Bytes malformed, Bytes negative) {
   const auto length = parse_double(text);
   if (length && *length >= 0) return length;
-  cx.reply.error(length ? negative : malformed);
-  return std::nullopt;
+  return nothing(cx, length ? negative : malformed);
 }
 
 bool parse_radius(Context& cx, Bytes radius, Bytes unit, Search* search) {
@@ -59,14 +58,8 @@ bool parse_radius(Context& cx, Bytes radius, Bytes unit, Search* search) {
 bool parse_box(Context& cx, Bytes width, Bytes height, Bytes unit, Search* search) {
   const auto wide = parse_double(width);
   const auto high = wide ? parse_double(height) : std::nullopt;
-  if (!high) {
-    cx.reply.error(wide ? err::kGeoHeightNotFloat : err::kGeoWidthNotFloat);
-    return false;
-  }
-  if (*wide < 0 || *high < 0) {
-    cx.reply.error(err::kGeoBoxNegative);
-    return false;
-  }
+  if (!high) return failed(cx, wide ? err::kGeoHeightNotFloat : err::kGeoWidthNotFloat);
+  if (*wide < 0 || *high < 0) return failed(cx, err::kGeoBoxNegative);
   const auto meters = unit_argument(cx, unit);
   if (!meters) return false;
   search->unit = *meters;
@@ -82,10 +75,8 @@ bool parse_polygon(Context& cx, std::span<const Bytes> argv, Search* search) {
   constexpr int64_t kVerticesMin = 3;
   const std::optional<int64_t> count = parse_int(argv[0]);
   const bool is_number = count && *count >= INT32_MIN && *count <= INT32_MAX;
-  if (!is_number || *count < kVerticesMin || *count > (std::ssize(argv) - 1) / 2) {
-    cx.reply.error(is_number ? err::kGeoFewVertices : err::kGeoVertexCount);
-    return false;
-  }
+  if (!is_number || *count < kVerticesMin || *count > (std::ssize(argv) - 1) / 2)
+    return failed(cx, is_number ? err::kGeoFewVertices : err::kGeoVertexCount);
   std::vector<geo::Coordinates> vertices;
   for (size_t i = 1; std::ssize(vertices) < *count; i += 2) {
     const auto vertex = position_argument(cx, argv[i], argv[i + 1]);
@@ -102,10 +93,7 @@ bool center_on_member(Context& cx, const ZsetView& zset, Bytes member, Search* s
   search->from_member = true;
   if (!zset.exists()) return true;
   const auto score = zset.score(member);
-  if (!score) {
-    cx.reply.error(err::kGeoMember);
-    return false;
-  }
+  if (!score) return failed(cx, err::kGeoMember);
   search->shape.center = geo::position_of(*score);
   return true;
 }
@@ -144,8 +132,7 @@ bool parse_count(Context& cx, Bytes text, Search* search) {
   if (!count) return false;
   search->count = *count;
   if (*count > 0) return true;
-  cx.reply.error(err::kGeoCount);
-  return false;
+  return failed(cx, err::kGeoCount);
 }
 
 // How many arguments the option at argv[0] takes after it, once it is read; nothing: an error is
@@ -182,8 +169,7 @@ std::optional<size_t> take_option(Context& cx, const ZsetView& zset, std::span<c
     if (behind >= 3 && !search->by_radius && equal_ignore_case(arg, "bybox"))
       return taken(parse_box(cx, argv[1], argv[2], argv[3], search), 3);
   }
-  cx.reply.error(err::kSyntax);
-  return std::nullopt;
+  return nothing(cx, err::kSyntax);
 }
 
 // False: an error is replied. `name`: as the client wrote it.
@@ -196,8 +182,8 @@ bool parse_search_options(Context& cx, const ZsetView& zset, std::span<const Byt
   }
   if (search->destination &&
       (search->with_distance || search->with_hash || search->with_position)) {
-    cx.reply.error(search->has_from_and_by ? err::kGeoSearchStoreWith : err::kGeoRadiusStoreWith);
-    return false;
+    return failed(cx,
+                  search->has_from_and_by ? err::kGeoSearchStoreWith : err::kGeoRadiusStoreWith);
   }
   const bool needs_from_and_by = search->has_from_and_by && !search->by_polygon;
   if (needs_from_and_by && !search->from_member && !search->from_position) {
@@ -208,10 +194,7 @@ bool parse_search_options(Context& cx, const ZsetView& zset, std::span<const Byt
     cx.reply.error_format(err::kGeoNoShape, shown_size(name), name.data());
     return false;
   }
-  if (search->any && search->count == 0) {
-    cx.reply.error(err::kGeoAny);
-    return false;
-  }
+  if (search->any && search->count == 0) return failed(cx, err::kGeoAny);
   return true;
 }
 

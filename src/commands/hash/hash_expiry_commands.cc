@@ -82,10 +82,7 @@ struct Expiration {
 std::optional<Expiration> parse_expiration(Context& cx, std::span<const Bytes> argv) {
   ExpiryArgument argument;
   if (!expiry_option(argv[0], &argument)) return Expiration();
-  if (argv.size() < 2) {
-    cx.reply.error(err::kMemberExpireMissing);
-    return std::nullopt;
-  }
+  if (argv.size() < 2) return nothing(cx, err::kMemberExpireMissing);
   const auto deadline_ms = parse_member_deadline(cx, argv[1], argument.scale, argument.relative);
   if (!deadline_ms) return std::nullopt;
   return Expiration{.given = true, .deadline_ms = *deadline_ms};
@@ -145,12 +142,9 @@ bool parse_setex_fields(Context& cx, std::span<const Bytes> argv, SetexRequest* 
     reply_wrong_arity(cx);
     return false;
   }
-  const std::optional<int64_t> count = integer_argument(cx, argv[1], err::kFieldCount);
+  const std::optional<int64_t> count =
+      bounded_argument(cx, argv[1], err::kFieldCount, 1, INT32_MAX);
   if (!count) return false;
-  if (*count < 1 || *count > INT32_MAX) {
-    cx.reply.error(err::kFieldCount);
-    return false;
-  }
   request->pairs = argv.subspan(2);
   if (request->pairs.size() == 2 * static_cast<size_t>(*count)) return true;
   reply_wrong_arity(cx);

@@ -28,10 +28,7 @@ std::optional<size_t> set_fields(Context& cx, Args args) {
   size_t added = 0;
   if (!found && !defaults) {
     const std::optional<HashEdit::Set> created = hash.create(argv, Event::kHset, &added);
-    if (created == HashEdit::Set::kNoMemory) {
-      cx.reply.error(err::kOutOfMemory);
-      return std::nullopt;
-    }
+    if (created == HashEdit::Set::kNoMemory) return nothing(cx, err::kOutOfMemory);
     if (created) return added;
   }
   hash.named(argv.size() / 2);
@@ -89,8 +86,7 @@ void cmd_hdel(Context& cx, Args args) {
 // The field's new value, its deadline kept. False: an error is replied.
 bool set_count(Context& cx, HashEdit& hash, Bytes field, Bytes value) {
   if (hash.set(field, value, HashEdit::kKeepDeadline) != HashEdit::Set::kNoMemory) return true;
-  cx.reply.error(err::kOutOfMemory);
-  return false;
+  return failed(cx, err::kOutOfMemory);
 }
 
 void cmd_hincrby(Context& cx, Args args) {

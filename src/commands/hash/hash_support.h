@@ -24,8 +24,7 @@ inline HashView hash_view(Context& cx, const Entry& entry) {
 // False: no memory, -OOM is replied.
 inline bool hash_committed(Context& cx, HashEdit& hash, std::initializer_list<Event> events) {
   if (hash.committed(events)) return true;
-  cx.reply.error(err::kOutOfMemory);
-  return false;
+  return failed(cx, err::kOutOfMemory);
 }
 
 // Writes how these fields are now: HSET and their deadlines, or HDEL.

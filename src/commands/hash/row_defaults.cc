@@ -10,10 +10,7 @@ namespace cobnut {
 
 bool RowDefaults::find_start(Context& cx, Bytes field, std::string* start) const {
   const std::optional<std::string> number = start_of_increment(*catalog_, field);
-  if (!number) {
-    cx.reply.error(error_of_uncomputed(field));
-    return false;
-  }
+  if (!number) return failed(cx, error_of_uncomputed(field));
   *start = *number;
   return true;
 }
@@ -25,10 +22,7 @@ bool RowDefaults::commit_new_row(Context& cx, const Key& key, HashEdit& hash, Ev
     if (column.default_kind == CatalogColumn::Default::kConstant && !hash.value(column.name))
       has_memory &= hash.set(column.name, column.constant) != HashEdit::Set::kNoMemory;
   }
-  if (!hash.committed(event) || !has_memory) {
-    cx.reply.error(err::kOutOfMemory);
-    return false;
-  }
+  if (!hash.committed(event) || !has_memory) return failed(cx, err::kOutOfMemory);
   Effects* const effects = cx.keys.effects();
   if (effects == nullptr || !effects->wants_records()) return true;
   const StoreRow row = store_row_of(*cx.keys.peek(key).entry, cx.keys.now_ms());

@@ -17,10 +17,7 @@ bool make_dense(Context& cx, const Key& key, Found found, Bytes text, bool* chan
   *changed = !hll::is_dense(text);
   if (!*changed) return true;
   std::string dense(text);
-  if (!hll::make_dense(&dense)) {
-    cx.reply.error(err::kHyperLogLogCorrupt);
-    return false;
-  }
+  if (!hll::make_dense(&dense)) return failed(cx, err::kHyperLogLogCorrupt);
   char* data = writable(cx, key, found, dense.size());
   if (data == nullptr) return false;
   std::copy(dense.begin(), dense.end(), data);
@@ -130,7 +127,6 @@ constexpr CommandSpec kHyperLogLogDebugRows[] = {
      .flags = kWrite | kDenyOom | kAdmin | kSystem | kSolo | kEditsBits,
      .keys = {2, 2, 1},
      .key_flags = "RW access",
-     .since = "2.8.9",
      .complexity = "O(1), with a large constant",
      .summary =
          "Shows the registers, the runs or the encoding of a HyperLogLog, or makes it dense.",
@@ -140,7 +136,6 @@ constexpr CommandSpec kHyperLogLogDebugRows[] = {
      .arity = 1,
      .flags = kAdmin | kSystem | kSolo,
      .route = Route::kLoop,
-     .since = "2.8.9",
      .complexity = "O(1), with a very large constant",
      .summary = "Tests registers and estimates of HyperLogLogs with made-up elements."},
 };

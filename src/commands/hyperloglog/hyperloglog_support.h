@@ -16,8 +16,7 @@ inline std::optional<Bytes> hll_of(Context& cx, Found found, TextBuffer& buffer)
   if (!string_or_absent(cx, found)) return std::nullopt;
   const Bytes text = found ? found->text(buffer) : Bytes();
   if (!found || hll::has_header(text)) return text;
-  cx.reply.error(err::kNotHyperLogLog);
-  return std::nullopt;
+  return nothing(cx, err::kNotHyperLogLog);
 }
 
 // The bytes of the string to write to; it is raw from now on, as on Redis. nullptr: -OOM is
@@ -41,8 +40,7 @@ inline bool merge_key(Context& cx, Found found, Registers* registers) {
   if (!found) return true;
   registers->any_dense |= hll::is_dense(*text);
   if (hll::merge_into(registers->values, *text)) return true;
-  cx.reply.error(err::kHyperLogLogCorrupt);
-  return false;
+  return failed(cx, err::kHyperLogLogCorrupt);
 }
 
 }  // namespace cobnut

@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "base/text.h"
 #include "commands/client_library.h"
+#include "commands/command_memory.h"
 #include "server_state/server.h"
 #include "types/json/document.h"
 #include "types/json/pack.h"
@@ -72,6 +73,7 @@ JsonValues JsonCall::values(std::span<const Bytes> texts, const Key& key,
   values_.cut(0);
   uint32_t deepest = 0;
   for (const Bytes text : texts) {
+    if (!reserve(json::pack_memory_bytes(text), text.size())) return JsonValues();
     Result<uint32_t> depth = json::pack(text, how, values_);
     if (!depth.ok()) {
       refuse("ERR " + depth.error());
@@ -108,6 +110,16 @@ void JsonCall::refuse_names_operator(const json::Path& path, Bytes text, json::N
 
 json::Naming JsonCall::naming(const Key& key) const {
   return {cx.server.options.current().json_shared_names, key.position};
+}
+
+bool JsonCall::reserve(size_t scratch_bytes, size_t kept_bytes) {
+  kept_bytes_ += kept_bytes;
+  if (scratch_bytes + kept_bytes_ - reserved_bytes_ <= MemoryReservation::kUncheckedBytes)
+    return !failed();
+  reserved_bytes_ = kept_bytes_;
+  if (has_limits() && !try_reserve_for_write(cx, scratch_bytes + kept_bytes_, kept_bytes_))
+    refuse(no_spare_memory_error());
+  return !failed();
 }
 
 // ---- replies

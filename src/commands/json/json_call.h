@@ -81,6 +81,10 @@ class JsonCall : public json::Work {
     return cx.client.replays ? json::kForeignDepthMax : json::kDepthMax;
   }
 
+  // Reserves memory for a step that needs `scratch_bytes`, and adds `kept_bytes` to a document. The
+  // kept bytes of all steps add up, since JSON.MSET writes only after its last check.
+  bool reserve(size_t scratch_bytes, size_t kept_bytes);  // false: the call has failed
+
   // -- replies
   // Whether the client gets the forms that Redis has only in RESP3. valkey-json lacks them.
   bool has_resp3_forms() const;
@@ -93,6 +97,7 @@ class JsonCall : public json::Work {
 
  private:
   json::Buffer values_;
+  size_t kept_bytes_ = 0, reserved_bytes_ = 0;  // the second is the part that was reserved
   size_t reply_bytes_ = 0;
   MemoryReservation text_memory_;
 };

@@ -8,6 +8,7 @@
 #include "commands/families.h"
 #include "commands/json/json_write.h"
 #include "server_state/server.h"
+#include "server_state/store.h"
 #include "types/json/writer.h"
 
 namespace cobnut {
@@ -140,6 +141,7 @@ using Assignments = std::vector<const Assignment*>;
 // Makes them on a copy. As on Redis, it is no error if one takes away the place of a later one.
 bool dry_run(JsonCall& call, const Key& key, Node root, const Assignments& all) {
   constexpr size_t kCopiedPerStep = 64;
+  if (!call.reserve(3 * root.whole_size(), 0)) return false;  // a copy, and a buffer that doubles
   json::Buffer copy;
   json::write_flat(copy, root);
   for (const Assignment* each : all) {
@@ -234,7 +236,7 @@ KeyFlags json_mset_flags(const Args& args) {
 // Redis removes the key. In a map that writes, that would delete a row.
 bool keeps_emptied_document(const Context& cx, const Key& key) {
   if (cx.client.speaks_valkey) return true;
-  const Store* const store = cx.server.stores.of_key(cx.keys.db(), key.bytes);
+  const Store* const store = cx.server.maps.store_of_key(cx.keys.db(), key.bytes);
   return store != nullptr && store->writes() && !cx.client.replays;
 }
 

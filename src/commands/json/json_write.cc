@@ -5,8 +5,8 @@
 #include <tuple>
 #include <vector>
 
+#include "base/format.h"
 #include "command_api/arguments.h"
-#include "commands/command_memory.h"
 #include "commands/module_types.h"
 #include "types/json/change.h"
 #include "types/json/path/path.h"
@@ -107,18 +107,18 @@ bool may_store_document(JsonCall& call, const Key& key, size_t bytes) {
                                ? json::kTextPerPackedByte * json::kDocumentBytesMax
                                : json::kDocumentBytesMax;
   if (bytes > bytes_max)
-    call.refuse("ERR the document would take more than " + std::to_string(bytes_max) + " bytes");
+    call.refuse(formatted("ERR the document would take more than {} bytes", bytes_max));
   return !call.failed() && may_store_module_value(call.cx, key, bytes);
 }
 
 bool may_apply(JsonCall& call, const Key& key, const json::Change& change) {
   if (change.depth() > call.depth_max())
-    call.refuse("ERR recursion limit exceeded: a document nests at most " +
-                std::to_string(call.depth_max()) + " deep");
+    call.refuse(formatted("ERR recursion limit exceeded: a document nests at most {} deep",
+                          call.depth_max()));
   if (call.failed() || !change.grows()) return !call.failed();
   // A path with many matches multiplies a value. It is copied through growing buffers into leaves.
   return may_store_document(call, key, change.size()) &&
-         (!call.has_limits() || reserve_for_write(call.cx, 4 * change.growth(), change.growth()));
+         call.reserve(3 * change.growth(), change.growth());
 }
 
 void JsonWrite::each_match(json::MatchVisitor visit, json::Keep keep) {
@@ -145,6 +145,7 @@ bool JsonWrite::commit(Event event) {
     return true;
   }
   const JsonRecords records = records_of(change, key_.bytes, call_);
+  if (records.empty() && !call_.reserve(0, json::estimate_text_size(root))) return false;
   if (!apply(event)) return false;
   if (records.empty()) record_whole();
   for (const auto& argv : records) call_.cx.keys.effects()->write(call_.cx.keys, key_, argv);

@@ -76,8 +76,7 @@ void cmd_bless_scan(Context& cx, Args args) {
                                   });
   if (!memory.finish()) return;
   reply_scan_cursor(cx, next);
-  cx.reply.array(keys.size());
-  for (const Bytes key : keys) cx.reply.bulk(key);
+  reply_bulk_array(cx.reply, keys);
 }
 
 void cmd_stick(Context& cx, Args args) {
@@ -93,19 +92,16 @@ void record_stick(Context& cx, Args, const Key& key, Found) {
   cx.keys.effects()->write(cx.keys, key, {"STICK", key.bytes});
 }
 
-void cmd_bless_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "CLEAR <key> NO-EVICT",
-      "    Eviction may take the key again.",
-      "GET <key>",
-      "    The flags of the key.",
-      "SCAN <cursor> NO-EVICT [COUNT <count>]",
-      "    Walks over the keys that eviction spares.",
-      "SET <key> NO-EVICT",
-      "    Eviction spares the key until it is deleted.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kBlessHelp[] = {
+    "CLEAR <key> NO-EVICT",
+    "    Eviction may take the key again.",
+    "GET <key>",
+    "    The flags of the key.",
+    "SCAN <cursor> NO-EVICT [COUNT <count>]",
+    "    Walks over the keys that eviction spares.",
+    "SET <key> NO-EVICT",
+    "    Eviction spares the key until it is deleted.",
+};
 
 constexpr CommandGroup kBlessGroup{"generic"};  // no default category, since BLESS HELP has none
 
@@ -130,13 +126,7 @@ constexpr CommandSpec kBlessTable[] = {
      .complexity = "O(1)",
      .summary = "Returns whether eviction spares a key.",
      .syntax = "key"},
-    {.name = "bless|help",
-     .run = cmd_bless_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "8.12.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of BLESS."},
+    help_row<kBlessHelp>("bless|help", "Explains the subcommands of BLESS.", "8.12.0"),
     {.name = "bless|scan",
      .run = cmd_bless_scan,
      .arity = -4,

@@ -1,4 +1,5 @@
 // Whole databases: counting, emptying and exchanging them, over all shards at once.
+#include "base/format.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
@@ -80,7 +81,7 @@ void cmd_swapdb(Context& cx, Args args) {
   for (Shard* shard : cx.keys.shards())
     shard->keyspace.swap(static_cast<int>(*first), static_cast<int>(*second));
   flush_log().add(cx.keys.now_ms(), cx.server.clients, cx.client, "SWAPDB",
-                  "db=" + std::to_string(*first) + "," + std::to_string(*second));
+                  formatted("db={},{}", *first, *second));
   cx.reply.ok();
 }
 

@@ -13,7 +13,6 @@
 #include "rdb/codec.h"
 #include "rdb/dump_memory.h"
 #include "rdb/format.h"
-#include "server_state/feature_table.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -48,22 +47,15 @@ bool restore_options(Context& cx, Args args, RestoreOptions* options) {
     } else if (equal_ignore_case(args[i], "idletime") && more && options->past.frequency == -1) {
       const std::optional<int64_t> seconds = integer_argument(cx, args[++i]);
       if (!seconds) return false;
-      if (*seconds < 0) {
-        cx.reply.error(err::kIdletimeRange);
-        return false;
-      }
+      if (*seconds < 0) return failed(cx, err::kIdletimeRange);
       options->past.idle_seconds = *seconds;
     } else if (equal_ignore_case(args[i], "freq") && more && options->past.idle_seconds == -1) {
       const std::optional<int64_t> frequency = integer_argument(cx, args[++i]);
       if (!frequency) return false;
-      if (*frequency < 0 || *frequency > kFrequencyMax) {
-        cx.reply.error(err::kFreqRange);
-        return false;
-      }
+      if (*frequency < 0 || *frequency > kFrequencyMax) return failed(cx, err::kFreqRange);
       options->past.frequency = static_cast<int>(*frequency);
     } else {
-      cx.reply.error(err::kSyntax);
-      return false;
+      return failed(cx, err::kSyntax);
     }
   }
   return true;
@@ -75,8 +67,7 @@ bool load_payload(Context& cx, Bytes body, rdb::Loaded& loaded) {
   if (!cx.client.replays) in.reserve_expansions();
   if (rdb::load(in, cx.server.options.current(), loaded))
     return reserve_for_write(cx, loaded.value.bytes.size(), body.size() + in.expanded_bytes());
-  cx.reply.error(in.lacks_memory() ? no_spare_memory_error() : std::string(err::kBadDataFormat));
-  return false;
+  return failed(cx, in.lacks_memory() ? no_spare_memory_error() : std::string(err::kBadDataFormat));
 }
 
 void cmd_restore(Context& cx, Args args) {
@@ -85,7 +76,7 @@ void cmd_restore(Context& cx, Args args) {
   if (!restore_options(cx, args, &options)) return;
   // F7: this node may already have passed the report that outdates the value.
   if ((cx.spec.flags & kAsking) && !cx.client.replays &&
-      cx.server.stores.is_followed(cx.keys.db(), key.bytes))
+      cx.server.maps.is_followed(cx.keys.db(), key.bytes))
     return cx.reply.ok();
   if (!options.replace && cx.keys.edit(key)) return cx.reply.error(err::kBusyKey);
   const std::optional<int64_t> ttl = integer_argument(cx, args[2]);
@@ -112,8 +103,7 @@ void cmd_restore(Context& cx, Args args) {
         value.collection == nullptr ? value.bytes.size() : value.collection->bytes();
     if (!may_store_module_value(cx, key, bytes)) return;
   }
-  if (const Bytes error = cx.server.features.try_note(features_of(loaded)); !error.empty())
-    return cx.reply.error(error);
+  if (loaded.is_extended_stream) cx.server.replication.note_extended_stream();
   ModeScope as_migrated(Keyspace::kWithoutMapTtl);
   if (cx.spec.flags & kAsking) as_migrated.add(keyspace);
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;

@@ -26,14 +26,8 @@ std::optional<uint8_t> parse_expire_flags(Context& cx, std::span<const Bytes> ar
       return std::nullopt;
     }
   }
-  if ((flags & kNx) && (flags & (kXx | kGt | kLt))) {
-    cx.reply.error(err::kExpireNxWithOthers);
-    return std::nullopt;
-  }
-  if ((flags & kGt) && (flags & kLt)) {
-    cx.reply.error(err::kExpireGtAndLt);
-    return std::nullopt;
-  }
+  if ((flags & kNx) && (flags & (kXx | kGt | kLt))) return nothing(cx, err::kExpireNxWithOthers);
+  if ((flags & kGt) && (flags & kLt)) return nothing(cx, err::kExpireGtAndLt);
   return flags;
 }
 

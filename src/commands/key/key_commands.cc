@@ -218,19 +218,12 @@ void cmd_object_refcount(Context& cx, Args args) {
   cx.reply.integer(shared ? INT32_MAX : 1);
 }
 
-void cmd_object_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "ENCODING <key>",
-      "    How the value of the key is stored.",
-      "FREQ <key>",
-      "    How often the key is used, on a logarithmic scale (LFU policies only).",
-      "IDLETIME <key>",
-      "    Seconds since the key was last used, approximately.",
-      "REFCOUNT <key>",
-      "    How many references to the value there are.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kObjectHelp[] = {
+    "ENCODING <key>", "    How the value of the key is stored.",
+    "FREQ <key>",     "    How often the key is used, on a logarithmic scale (LFU policies only).",
+    "IDLETIME <key>", "    Seconds since the key was last used, approximately.",
+    "REFCOUNT <key>", "    How many references to the value there are.",
+};
 
 constexpr CommandSpec kObjectTable[] = {
     {.name = "object|encoding",
@@ -253,13 +246,7 @@ constexpr CommandSpec kObjectTable[] = {
      .summary = "Tells how often a key is used, on a logarithmic scale.",
      .syntax = "key",
      .tips = "nondeterministic_output"},
-    {.name = "object|help",
-     .run = cmd_object_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "6.2.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of OBJECT."},
+    help_row<kObjectHelp>("object|help", "Explains the subcommands of OBJECT.", "6.2.0"),
     {.name = "object|idletime",
      .run = cmd_object_idletime,
      .arity = 3,

@@ -58,8 +58,7 @@ Bytes read_migrate_options(std::span<const Bytes> argv, KeyMigration* migration)
     } else if (equal_ignore_case(argv[i], "replace")) {
       migration->if_exists = KeyMigration::IfExists::kReplaces;
     } else if (const size_t count = login_args(argv[i]); count > 0 && i + count < end) {
-      const std::span<const Bytes> login = argv.subspan(i + 1, count);
-      migration->login.assign(login.begin(), login.end());
+      migration->login = Login(argv.subspan(i + 1, count));
     } else {
       return err::kSyntax;
     }
@@ -77,18 +76,12 @@ std::optional<KeyMigration> read_migration(Context& cx, Args args) {
   constexpr int64_t kUsualTimeoutMs = 1000;
   KeyMigration migration{.db = cx.keys.db(), .role_epoch = cx.server.replication.role_epoch.load()};
   const Bytes error = read_migrate_options(args.argv(), &migration);
-  if (!error.empty()) {
-    cx.reply.error(error);
-    return std::nullopt;
-  }
+  if (!error.empty()) return nothing(cx, error);
   const std::optional<int64_t> timeout_ms = integer_argument(cx, args[5]);
   const std::optional<int64_t> db = timeout_ms ? integer_argument(cx, args[4]) : std::nullopt;
   const std::optional<int64_t> port = db ? integer_argument(cx, args[2]) : std::nullopt;
   if (!port) return std::nullopt;
-  if (*port < 0 || *port > UINT16_MAX) {
-    cx.reply.error(err::kNotInteger);
-    return std::nullopt;
-  }
+  if (*port < 0 || *port > UINT16_MAX) return nothing(cx, err::kNotInteger);
   migration.target_db = *db;
   migration.to = {.host = std::string(args[1]),
                   .port = *port,

@@ -20,11 +20,6 @@
 namespace cobnut {
 namespace {
 
-void reply_keys(Context& cx, const std::vector<Bytes>& keys) {
-  cx.reply.array(keys.size());
-  for (Bytes key : keys) cx.reply.bulk(key);
-}
-
 void cmd_keys(Context& cx, Args args) {
   const Shortcut* const shortcut = Shortcut::in_use();
   if (shortcut != nullptr && shortcut->task_session() != nullptr)
@@ -44,7 +39,7 @@ void cmd_keys(Context& cx, Args args) {
   } else {
     for (const Shard* shard : cx.keys.shards()) add_keys(*shard);
   }
-  if (memory.finish()) reply_keys(cx, keys);
+  if (memory.finish()) reply_bulk_array(cx.reply, keys);
 }
 
 void scan_shards(const Server& server, Args args, ShardSet& wanted) {
@@ -89,7 +84,7 @@ void cmd_scan(Context& cx, Args args) {
     continue;
   if (!memory.finish()) return;
   reply_scan_cursor(cx, next);
-  reply_keys(cx, keys);
+  reply_bulk_array(cx.reply, keys);
 }
 
 // A shard drawn by its number of keys, then a key of it. Expired keys are removed by the look, so

@@ -30,9 +30,8 @@ void pop(Context& cx, Args args, ListEnd end) {
   const bool counted = args.size() == 3;
   size_t count = 1;
   if (counted) {
-    const std::optional<int64_t> wanted = integer_argument(cx, args[2], err::kNotPositive);
+    const std::optional<int64_t> wanted = bounded_argument(cx, args[2], err::kNotPositive, 0);
     if (!wanted) return;
-    if (*wanted < 0) return cx.reply.error(err::kNotPositive);
     count = static_cast<size_t>(*wanted);
   }
   const Key key = args.key();

@@ -92,31 +92,24 @@ struct PositionOptions {
 
 // False: an error is replied.
 bool parse_position_options(Context& cx, std::span<const Bytes> argv, PositionOptions* options) {
-  const auto fail = [&](Bytes error) {
-    cx.reply.error(error);
-    return false;
-  };
   for (size_t i = 0; i < argv.size(); i += 2) {
-    if (i + 1 == argv.size()) return fail(err::kSyntax);
+    if (i + 1 == argv.size()) return failed(cx, err::kSyntax);
     const Bytes text = argv[i + 1];
     if (equal_ignore_case(argv[i], "rank")) {
       const std::optional<int64_t> rank = integer_argument(cx, text);
       if (!rank) return false;
-      if (*rank == 0) return fail(err::kRankZero);
-      if (*rank == INT64_MIN) return fail(err::kCountRange);
+      if (*rank == 0) return failed(cx, err::kRankZero);
+      if (*rank == INT64_MIN) return failed(cx, err::kCountRange);
       options->rank = *rank;
     } else if (equal_ignore_case(argv[i], "count")) {
-      const std::optional<int64_t> count = integer_argument(cx, text, err::kCountNegative);
-      if (!count) return false;
-      if (*count < 0) return fail(err::kCountNegative);
-      options->count = count;
+      options->count = bounded_argument(cx, text, err::kCountNegative, 0);
+      if (!options->count) return false;
     } else if (equal_ignore_case(argv[i], "maxlen")) {
-      const std::optional<int64_t> length = integer_argument(cx, text, err::kMaxlenNegative);
+      const std::optional<int64_t> length = bounded_argument(cx, text, err::kMaxlenNegative, 0);
       if (!length) return false;
-      if (*length < 0) return fail(err::kMaxlenNegative);
       options->looked_at_max = *length;
     } else {
-      return fail(err::kSyntax);
+      return failed(cx, err::kSyntax);
     }
   }
   return true;

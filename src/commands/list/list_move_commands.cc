@@ -53,10 +53,7 @@ class CopiedElements {
 // Returns false if memory runs out. The error is replied then.
 bool push_moved(Context& cx, const Key& key, ListEnd end, std::span<const Bytes> elements) {
   ListValue list = list_value(cx, key, cx.keys.edit(key));
-  if (!list.push(end, elements)) {
-    cx.reply.error(err::kOutOfMemory);
-    return false;
-  }
+  if (!list.push(end, elements)) return failed(cx, err::kOutOfMemory);
   list.committed(push_event(end));
   Effects* const effects = cx.keys.effects();
   while (effects != nullptr && !elements.empty()) {
@@ -126,20 +123,16 @@ void move_element(Context& cx, Args args, ListEnd from, ListEnd to) {
 }
 
 std::optional<ListMultiMove> parse_list_multi_move(Context& cx, Args args, size_t count_at) {
-  const auto refuse = [&](Bytes error) {
-    cx.reply.error(error);
-    return std::nullopt;
-  };
   const std::optional<ListEnd> from = end_argument(cx, args[3]);
   const std::optional<ListEnd> to = from ? end_argument(cx, args[4]) : std::nullopt;
   if (!to) return std::nullopt;
   const std::span<const Bytes> argv = args.argv().subspan(count_at);
   if (argv.empty()) return ListMultiMove{.from = *from, .to = *to};
   if (argv.size() != 3 || !has_option(argv.first(1), {"count", "exactly"}))
-    return refuse(err::kSyntax);
+    return nothing(cx, err::kSyntax);
   const std::optional<int64_t> count = parse_int(argv[1]);
-  if (!count || *count <= 0) return refuse(err::kCountPositive);
-  if (!has_option(argv.last(1), {"obo", "bulk"})) return refuse(err::kSyntax);
+  if (!count || *count <= 0) return nothing(cx, err::kCountPositive);
+  if (!has_option(argv.last(1), {"obo", "bulk"})) return nothing(cx, err::kSyntax);
   const auto count_max = static_cast<size_t>(*count);
   return ListMultiMove{.from = *from,
                        .to = *to,
@@ -177,21 +170,17 @@ void move_elements(Context& cx, Args args, const ListMultiMove& move) {
 }
 
 std::optional<ListMultiPop> parse_list_multi_pop(Context& cx, Args args, size_t at) {
-  const auto refuse = [&](Bytes error) {
-    cx.reply.error(error);
-    return std::nullopt;
-  };
   const std::optional<int64_t> keys = parse_int(args[at]);
-  if (!keys || *keys <= 0) return refuse(err::kNumkeysNotPositive);
-  if (*keys >= static_cast<int64_t>(args.size() - at) - 1) return refuse(err::kSyntax);
+  if (!keys || *keys <= 0) return nothing(cx, err::kNumkeysNotPositive);
+  if (*keys >= static_cast<int64_t>(args.size() - at) - 1) return nothing(cx, err::kSyntax);
   const std::span<const Bytes> argv = args.argv().subspan(at + static_cast<size_t>(*keys) + 1);
   const std::optional<ListEnd> end = end_argument(cx, argv[0]);
   if (!end) return std::nullopt;
   if (argv.size() == 1) return ListMultiPop{*end};
-  if (argv.size() < 3 || !equal_ignore_case(argv[1], "count")) return refuse(err::kSyntax);
+  if (argv.size() < 3 || !equal_ignore_case(argv[1], "count")) return nothing(cx, err::kSyntax);
   const std::optional<int64_t> count = parse_int(argv[2]);
-  if (!count || *count <= 0) return refuse(err::kCountPositive);
-  if (argv.size() > 3) return refuse(err::kSyntax);
+  if (!count || *count <= 0) return nothing(cx, err::kCountPositive);
+  if (argv.size() > 3) return nothing(cx, err::kSyntax);
   return ListMultiPop{*end, static_cast<size_t>(*count)};
 }
 

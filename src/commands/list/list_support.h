@@ -22,16 +22,14 @@ inline ListValue list_value(Context& cx, const Key& key, Found found) {
 inline std::optional<ListEnd> end_argument(Context& cx, Bytes arg) {
   if (equal_ignore_case(arg, "left")) return ListEnd::kFront;
   if (equal_ignore_case(arg, "right")) return ListEnd::kBack;
-  cx.reply.error(err::kSyntax);
-  return std::nullopt;
+  return nothing(cx, err::kSyntax);
 }
 
 // Elements that a node could not hold, should proto-max-bulk-len be above 1 GiB.
 inline bool elements_allowed(Context& cx, std::span<const Bytes> elements) {
   for (Bytes element : elements) {
     if (element.size() <= listpack::kTextMax) continue;
-    cx.reply.error(err::kStringTooLong);
-    return false;
+    return failed(cx, err::kStringTooLong);
   }
   return true;
 }

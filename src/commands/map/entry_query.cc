@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/errors.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "types/hash/hash.h"
@@ -94,8 +95,7 @@ Result<EntryQuery> read_entry_query(std::span<const Bytes> argv) {
       const std::optional<FieldCondition> condition = read_condition(field, op, value);
       if (!condition) return Error{"ERR the operator of WHERE must be =, !=, <, <=, > or >="};
       if (query.conditions.size() == EntryQuery::kConditionsMax)
-        return Error{"ERR WHERE has at most " + std::to_string(EntryQuery::kConditionsMax) +
-                     " conditions"};
+        return Error{formatted("ERR WHERE has at most {} conditions", EntryQuery::kConditionsMax)};
       query.conditions.push_back(*condition);
     } else if (take("count", 1)) {
       query.calls_max = parse_uint(next()).value_or(0);

@@ -6,6 +6,7 @@
 
 #include "base/errors.h"
 #include "base/log.h"
+#include "command_api/arguments.h"
 #include "commands/families.h"
 #include "config/map_fields.h"
 #include "keyspace/maps/shard_maps.h"
@@ -15,17 +16,11 @@
 namespace cobnut {
 namespace {
 
-void reply_figure(Reply& reply, Bytes name, uint64_t value) {
-  reply.bulk(name);
-  reply.integer(static_cast<int64_t>(value));
-}
-
 // Nothing: the error is replied.
 std::optional<MapStats> stats_of(Context& cx, Bytes name) {
   std::vector<MapStats> found = cx.server.maps.stats(name);
   if (!found.empty()) return std::move(found.front());
-  cx.reply.error(err::kNoSuchMap);
-  return std::nullopt;
+  return nothing(cx, err::kNoSuchMap);
 }
 
 void cmd_map_list(Context& cx, Args) {
@@ -45,7 +40,7 @@ void cmd_map_get(Context& cx, Args args) {
     const std::string text = field.text(*map);
     cx.reply.bulk(field.secret && !text.empty() ? "(hidden)" : text);
   }
-  reply_figure(cx.reply, "keys-to-sort", stats->keys_to_reassign);
+  reply_pair(cx.reply, "keys-to-sort", stats->keys_to_reassign);
 }
 
 void cmd_map_stats(Context& cx, Args args) {
@@ -68,7 +63,7 @@ void cmd_map_stats(Context& cx, Args args) {
                                    {"tierable-bytes", tier->tierable_bytes}});
   }
   cx.reply.map(figures.size());
-  for (const auto& [name, value] : figures) reply_figure(cx.reply, name, value);
+  for (const auto& [name, value] : figures) reply_pair(cx.reply, name, value);
 }
 
 void cmd_map_entry(Context& cx, Args args) {
@@ -83,10 +78,10 @@ void cmd_map_entry(Context& cx, Args args) {
   cx.reply.bulk("ttl-ms");
   cx.reply.integer(found->has_expiry() ? std::max<int64_t>(found->expiry_ms() - cx.keys.now_ms(), 0)
                                        : -1);
-  reply_figure(cx.reply, "idle-seconds", keyspace.maps().idle_seconds(cx.keys.db(), *found.entry));
-  reply_figure(cx.reply, "bytes", keyspace.memory_of(cx.keys.db(), found));
-  if (found->is_compressed()) reply_figure(cx.reply, "compressed-bytes", found->stored().size());
-  if (may_be_cold) reply_figure(cx.reply, "cold", found->is_cold());
+  reply_pair(cx.reply, "idle-seconds", keyspace.maps().idle_seconds(cx.keys.db(), *found.entry));
+  reply_pair(cx.reply, "bytes", keyspace.memory_of(cx.keys.db(), found));
+  if (found->is_compressed()) reply_pair(cx.reply, "compressed-bytes", found->stored().size());
+  if (may_be_cold) reply_pair(cx.reply, "cold", found->is_cold());
 }
 
 void shards_for_maps(const Server& server, Args, ShardSet& wanted) {
@@ -141,7 +136,7 @@ void cmd_map_set(Context& cx, Args args) {
   change_map(cx, args, edit, [words](Reply& reply) {
     for (size_t i = 1; i < words.size(); i += 2) {
       const std::string warning = map_field_warning(words[0], words[i], words[i + 1]);
-      if (!warning.empty()) log::warning("config", "%s", warning.c_str());
+      if (!warning.empty()) log::warning("config", "{}", warning);
     }
     reply.ok();
   });
@@ -176,7 +171,6 @@ constexpr CommandSpec kMapRows[] = {
      .flags = kChangesMaps,
      .route = Route::kCustom,
      .shards = shards_for_maps,
-     .since = "7.2.0",
      .complexity = "O(1). A walk in the background then looks at every key",
      .summary = "Deletes the definition of a map. Its keys stay.",
      .syntax = "name",
@@ -187,7 +181,6 @@ constexpr CommandSpec kMapRows[] = {
      .flags = kReadonly | kFast | kBypassesStores,
      .key_flags = {"RO access", KeyFlags::kIgnoresValue},
      .acl = "@keyspace",
-     .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Returns the map, the TTL, the idle time and the size of a key.",
      .syntax = "key",
@@ -196,7 +189,6 @@ constexpr CommandSpec kMapRows[] = {
      .run = cmd_map_get,
      .arity = 2,
      .flags = kShowsMaps,
-     .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Returns the definition of a map.",
      .syntax = "name"},
@@ -204,7 +196,6 @@ constexpr CommandSpec kMapRows[] = {
      .run = cmd_map_list,
      .arity = 1,
      .flags = kShowsMaps,
-     .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Returns the names of all maps."},
     {.name = "map.set",
@@ -213,7 +204,6 @@ constexpr CommandSpec kMapRows[] = {
      .flags = kChangesMaps,
      .route = Route::kCustom,
      .shards = shards_for_maps,
-     .since = "7.2.0",
      .complexity = "O(1). For a new map, a walk in the background then looks at every key",
      .summary = "Defines a map, or changes fields of its definition.",
      .syntax = "name [data{field value}...]",
@@ -223,7 +213,6 @@ constexpr CommandSpec kMapRows[] = {
      .run = cmd_map_stats,
      .arity = 2,
      .flags = kShowsMaps,
-     .since = "7.2.0",
      .complexity = "O(1)",
      .summary = "Returns the size of a map and its hits, misses and evictions.",
      .syntax = "name",

@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "command_api/changes/effects.h"
 #include "executor/admission/client_memory.h"
 #include "executor/waits/key_waits.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 
@@ -19,8 +21,8 @@ MapTask::MapTask(Context& cx, Args args) : Task(cx, args, {}) {
 // The code is always ERR: a client must not follow a redirect, and repeat what was done.
 void MapTask::fail(std::string error) {
   if (error.starts_with("ERR ")) error.erase(0, 4);
-  Task::fail("ERR " + to_upper(request().spec->name) + " stopped after " +
-             std::to_string(keys_done_) + " keys: " + error);
+  Task::fail(formatted("ERR {} stopped after {} keys: {}", to_upper(request().spec->name),
+                       keys_done_, error));
 }
 
 bool MapTask::is_admitted() {
@@ -134,7 +136,7 @@ void MapTask::check_slots(const Keyspace& keyspace) {
   for (uint32_t i = 0, slot = keyspace.first_slot(); i < keyspace.slot_count(); i++, slot++) {
     if (slots_at_start_[slot] &&
         (!serves(slot) || server.cluster.slots.state(slot) == SlotState::kMigrating))
-      return fail("ERR slot " + std::to_string(slot) + " has left this node, or is migrating");
+      return fail(formatted("ERR slot {} has left this node, or is migrating", slot));
   }
 }
 

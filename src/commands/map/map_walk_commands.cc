@@ -10,11 +10,12 @@
 #include "commands/map/map_task.h"
 #include "executor/admission/access_check.h"
 #include "executor/admission/client_memory.h"
+#include "executor/mirror/mirror.h"
 #include "executor/remove_key.h"
 #include "executor/stores/query_gate.h"
 #include "script/script_running.h"
 #include "server_state/flush_log.h"
-#include "server_state/mirror.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -56,7 +57,7 @@ class MapClearTask final : public MapTask {
     });
     // A mirror keeps its rows for queries, and loads them all again (F16).
     if (mirror != nullptr && ok()) {
-      mirror->reset();
+      mirror->progress.reset();
       server.tracking.invalidate_all();
     }
     reply.integer(static_cast<int64_t>(keys_done() + kept_rows));
@@ -224,7 +225,6 @@ constexpr CommandSpec kMapWalkRows[] = {
      .flags = kWrite | kNoscript | kNoMulti | kSolo | kNotInRedis,
      .prefix = prefix_to_clear,
      .acl = "@keyspace @dangerous",
-     .since = "7.2.0",
      .complexity = "O(N) where N is the number of keys on the node",
      .summary = "Deletes the keys of a map, while other clients go on.",
      .syntax = "name",
@@ -236,7 +236,6 @@ constexpr CommandSpec kMapWalkRows[] = {
      .only_reads = names_reading_function,
      .prefix = prefix_to_process,
      .acl = "@scripting",
-     .since = "7.2.0",
      .complexity = "O(N) where N is the number of keys in the database, plus the calls",
      .summary = "Calls a function once for each key that matches a pattern.",
      .syntax = "function MATCH pattern:pattern [WHERE condition{field op value}] [AND... "

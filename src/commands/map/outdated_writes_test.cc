@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "commands/testing/stored_map.h"
+#include "server_state/stores.h"
 
 namespace cobnut::testing {
 

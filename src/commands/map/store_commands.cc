@@ -7,16 +7,18 @@
 #include "base/clock.h"
 #include "base/errors.h"
 #include "base/text.h"
+#include "command_api/arguments.h"
 #include "command_api/changes/effects.h"
 #include "commands/families.h"
 #include "executor/deferred/deferred_reply.h"
+#include "executor/mirror/mirror.h"
 #include "executor/stores/mirrored_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/stores/outbox_steps.h"
 #include "executor/stores/sync_record.h"
 #include "server_state/archive.h"
-#include "server_state/mirror.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -38,10 +40,7 @@ void for_each_entry(Context& cx, MapNumber map, F f) {
 using Figure = std::pair<Bytes, uint64_t>;
 
 void reply_figures(Reply& reply, std::span<const Figure> figures) {
-  for (const auto& [name, value] : figures) {
-    reply.bulk(name);
-    reply.integer(static_cast<int64_t>(value));
-  }
+  for (const auto& [name, value] : figures) reply_pair(reply, name, value);
 }
 
 void reply_cause(Reply& reply, Bytes name, Bytes cause) {
@@ -64,8 +63,7 @@ void reply_follow(Reply& reply, const FollowStats& stats) {
 constexpr size_t kMirrorFields = 12;
 
 void reply_mirror(Reply& reply, const MirrorStats& stats) {
-  reply.bulk("mirror");
-  reply.bulk(kMirrorStateNames[static_cast<size_t>(stats.state)]);
+  reply_pair(reply, "mirror", kMirrorStateNames[static_cast<size_t>(stats.state)]);
   const Figure figures[] = {{"mirror-compared", stats.compared_keys},
                             {"mirror-scanned", stats.scanned_rows},
                             {"mirror-pending", stats.pending_keys}};
@@ -106,7 +104,7 @@ void reply_store(Context& cx, MapNumber map) {
       since_ms = entry.since_ms;
     }
   });
-  const StoreStats stats = cx.server.stores.stats(*cx.server.stores.of(map), map);
+  const StoreStats stats = cx.server.stores.stats(*cx.server.maps.store_of(map), map);
   const Figure figures[] = {{"loads", stats.loads},
                             {"filling", stats.is_filling},
                             {"rows-written", stats.rows_written},
@@ -120,18 +118,14 @@ void reply_store(Context& cx, MapNumber map) {
   Reply& reply = cx.reply;
   reply.map(std::size(figures) + 7 + (stats.follow ? kFollowFields : 0) +
             (stats.mirror ? kMirrorFields : 0));
-  reply.bulk("state");
-  reply.bulk(state_of_store(stats));
+  reply_pair(reply, "state", state_of_store(stats));
   reply_cause(reply, "last-error", stats.last_error);
   reply_figures(reply, figures);
   reply.bulk("oldest-key");
   oldest == nullptr ? reply.null() : reply.bulk(*oldest);
   reply.bulk("set-aside-keys");
   reply.map(aside.size());
-  for (const auto& [key, reason] : aside) {
-    reply.bulk(key);
-    reply.bulk(reason);
-  }
+  for (const auto& [key, reason] : aside) reply_pair(reply, key, reason);
   reply_cause(reply, "held-up-by", stats.held_up_by);
   reply_cause(reply, "writers-table-error", stats.writers_flaw);
   reply_cause(reply, "index-warning", stats.index_warning);
@@ -159,7 +153,7 @@ void retry_entry(Context& cx, Store& store, const Key& key) {
 
 // A write-through that the store refuses is given up, so no displaced step may join one.
 void retry_store(Context& cx, MapNumber map) {
-  Store& store = *cx.server.stores.of(map);
+  Store& store = *cx.server.maps.store_of(map);
   std::vector<std::string> keys;
   for_each_entry(cx, map, [&](const std::string& key, const OutboxEntry& entry) {
     if (!entry.set_aside.empty() || (entry.displaced && !entry.is_through)) keys.push_back(key);
@@ -197,7 +191,7 @@ void cmd_map_store(Context& cx, Args args) {
     return cx.reply.error(kRetryAtCopy);
   if (drops && args[3].starts_with(prefix_of_map(args[1]))) return drop_entry(cx, Key(args[3]));
   const MapNumber map = cx.server.maps.in_force().find(args[1]);
-  if (cx.server.stores.of(map) == nullptr) return cx.reply.error(err::kNoSuchStore);
+  if (cx.server.maps.store_of(map) == nullptr) return cx.reply.error(err::kNoSuchStore);
   drops ? cx.reply.integer(0) : retries ? retry_store(cx, map) : reply_store(cx, map);
 }
 
@@ -246,7 +240,7 @@ void await_sync(const std::shared_ptr<DeferredReply>& deferred, const StorePoint
         *synced, until_ms, [=] { await_sync(deferred, store, synced, began_us, until_ms); });
   }
   if (store->mirror == nullptr) return deferred->post([](Reply& reply) { reply.ok(); });
-  store->mirror->note_sync(began_us);
+  store->mirror->syncs.note_sync(began_us);
   finish_mirror_sync(deferred, store, until_ms);
 }
 
@@ -258,7 +252,7 @@ void cmd_map_sync(Context& cx, Args args) {
   if (cx.session->info().home == nullptr) return cx.reply.error(err::kNotInMulti);
   const int64_t began_us = monotonic_clock_us();
   if (cx.server.cluster.shows_slots() && !cx.server.has_slots()) {
-    if (store->mirror != nullptr) store->mirror->note_sync(began_us);
+    if (store->mirror != nullptr) store->mirror->syncs.note_sync(began_us);
     return cx.reply.ok();
   }
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
@@ -275,7 +269,7 @@ KeyPrefix prefix_to_sync(std::span<const Bytes> argv) {
 // ---- MAP.EVICT
 
 bool evict_key(Context& cx, const Key& key) {
-  const Store* const store = cx.server.stores.of_key(cx.keys.db(), key.bytes);
+  const Store* const store = cx.server.maps.store_of_key(cx.keys.db(), key.bytes);
   const Found found = cx.keys.peek(key);
   if (store != nullptr) {
     const bool stays =
@@ -300,7 +294,6 @@ constexpr CommandSpec kStoreRows[] = {
      .keys = {1, -1, 1},
      .key_flags = "RM delete",
      .acl = "@keyspace",
-     .since = "7.2.0",
      .complexity = "O(N) where N is the number of keys",
      .summary = "Drops keys from memory, and leaves their rows in the store.",
      .syntax = "key...",
@@ -309,7 +302,6 @@ constexpr CommandSpec kStoreRows[] = {
      .run = cmd_map_load,
      .arity = 2,
      .flags = kAdmin | kNoscript,
-     .since = "7.2.0",
      .complexity = "O(1). The rows are loaded in the background",
      .summary = "Begins to fill a map with the rows of its store.",
      .syntax = "name",
@@ -320,7 +312,6 @@ constexpr CommandSpec kStoreRows[] = {
      .flags = kAdmin | kNoscript | kNoMulti | kStale | kMayReplicate,
      .route = Route::kAll,
      .only_reads = [](std::span<const Bytes> argv) { return argv.size() <= 2; },
-     .since = "7.2.0",
      .complexity = "O(N) where N is the number of writes that stores still lack",
      .summary = "Shows the state of a map's store, or deals with writes that it has refused.",
      .syntax = "name [action{RETRY | DROP key:string}]",
@@ -331,7 +322,6 @@ constexpr CommandSpec kStoreRows[] = {
      .flags = kNoscript | kNoMulti | kSolo,
      .prefix = prefix_to_sync,
      .acl = "@keyspace @read",
-     .since = "7.2.0",
      .complexity = "O(1). It waits for a round trip through the store's stream of changes",
      .summary = "Waits until a followed map shows all commits from before this command.",
      .syntax = "name",

@@ -14,6 +14,7 @@
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/testing/test_stores.h"
+#include "server_state/stores.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut::testing {

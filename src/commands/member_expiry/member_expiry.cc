@@ -21,14 +21,10 @@ void reply_same(Context& cx, size_t count, int64_t answer) {
 }
 
 ExpireCondition condition_of(Bytes keyword) {
-  struct Condition {
-    Bytes keyword;
-    ExpireCondition condition;
-  };
-  constexpr Condition kConditions[] = {
+  constexpr std::pair<Bytes, ExpireCondition> kConditions[] = {
       {"nx", kOnlyWithout}, {"xx", kOnlyWith}, {"gt", kOnlyLater}, {"lt", kOnlyEarlier}};
-  for (const Condition& each : kConditions) {
-    if (equal_ignore_case(keyword, each.keyword)) return each.condition;
+  for (const auto& [name, condition] : kConditions) {
+    if (equal_ignore_case(keyword, name)) return condition;
   }
   return kNoCondition;
 }
@@ -71,10 +67,7 @@ std::optional<int64_t> parse_member_deadline(Context& cx, Bytes text, int64_t sc
                                              bool relative) {
   const std::optional<int64_t> time = integer_argument(cx, text);
   if (!time) return std::nullopt;
-  if (*time < 0) {
-    cx.reply.error(err::kMemberExpireNegative);
-    return std::nullopt;
-  }
+  if (*time < 0) return nothing(cx, err::kMemberExpireNegative);
   const int64_t base_ms = relative ? cx.keys.now_ms() : 0;
   if (*time > kMemberDeadlineMax / scale || *time * scale > kMemberDeadlineMax - base_ms) {
     reply_invalid_expire_time(cx);
@@ -86,21 +79,12 @@ std::optional<int64_t> parse_member_deadline(Context& cx, Bytes text, int64_t sc
 std::optional<std::span<const Bytes>> parse_members(Context& cx, std::span<const Bytes> argv,
                                                     const MemberListSyntax& texts,
                                                     Bytes count_error) {
-  if (argv.size() < 2 || !equal_ignore_case(argv[0], texts.keyword)) {
-    cx.reply.error(texts.missing);
-    return std::nullopt;
-  }
-  const std::optional<int64_t> count = integer_argument(cx, argv[1], count_error);
+  if (argv.size() < 2 || !equal_ignore_case(argv[0], texts.keyword))
+    return nothing(cx, texts.missing);
+  const std::optional<int64_t> count = bounded_argument(cx, argv[1], count_error, 1);
   if (!count) return std::nullopt;
-  if (*count < 1) {
-    cx.reply.error(count_error);
-    return std::nullopt;
-  }
   const std::span<const Bytes> members = argv.subspan(2);
-  if (static_cast<size_t>(*count) != members.size()) {
-    cx.reply.error(texts.count_mismatch);
-    return std::nullopt;
-  }
+  if (static_cast<size_t>(*count) != members.size()) return nothing(cx, texts.count_mismatch);
   return members;
 }
 

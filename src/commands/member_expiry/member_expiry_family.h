@@ -169,7 +169,6 @@ constexpr CommandSpec persist_members_row() {
       kJoined<"Removes the time to live of ", Family::kWhat, ".">, kJoined<"key ", Family::kList>);
   row.flags = kFast | member_write_flags<Family>();
   row.key_flags = "RW update";
-  if (row.type == Type::kHash) row.fields = {4, -1, 1};
   return row;
 }
 

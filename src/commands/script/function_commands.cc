@@ -32,8 +32,7 @@ std::optional<Library> compile_library(Context& cx, Bytes code) {
   const Status fits = check_code_size(code, code_bytes_max(cx));
   Result<Library> library = fits.ok() ? open_library(code, cx.client.replays) : Error{fits.error()};
   if (library.ok()) return std::move(*library);
-  cx.reply.error(library.error());
-  return std::nullopt;
+  return nothing(cx, library.error());
 }
 
 // Each change of a library holds the first shard (I20). So a reply that has that shard waits until
@@ -85,8 +84,7 @@ void cmd_function_kill(Context& cx, Args args) {
 
 void reply_function(Reply& reply, const LuaFunction& function) {
   reply.map(3);
-  reply.bulk("name");
-  reply.bulk(function.name);
+  reply_pair(reply, "name", function.name);
   reply.bulk("description");
   function.description.empty() ? reply.null() : reply.bulk(function.description);
   reply.bulk("flags");
@@ -113,16 +111,12 @@ void cmd_function_list(Context& cx, Args args) {
   cx.reply.array(found.size());
   for (const auto& library : found) {
     cx.reply.map(with_code ? 4 : 3);
-    cx.reply.bulk("library_name");
-    cx.reply.bulk(library->name);
-    cx.reply.bulk("engine");
-    cx.reply.bulk("LUA");
+    reply_pair(cx.reply, "library_name", library->name);
+    reply_pair(cx.reply, "engine", "LUA");
     cx.reply.bulk("functions");
     cx.reply.array(library->functions.size());
     for (const LuaFunction& function : library->functions) reply_function(cx.reply, function);
-    if (!with_code) continue;
-    cx.reply.bulk("library_code");
-    cx.reply.bulk(library->code);
+    if (with_code) reply_pair(cx.reply, "library_code", library->code);
   }
 }
 
@@ -131,13 +125,10 @@ void cmd_function_stats(Context& cx, Args) {
   cx.reply.bulk("running_script");
   const bool runs = running_scripts().with_function([&](const RunningScript& script) {
     cx.reply.map(3);
-    cx.reply.bulk("name");
-    cx.reply.bulk(script.name);
+    reply_pair(cx.reply, "name", script.name);
     cx.reply.bulk("command");
-    cx.reply.array(script.args.size());
-    for (const Bytes arg : script.args.argv()) cx.reply.bulk(arg);
-    cx.reply.bulk("duration_ms");
-    cx.reply.integer(monotonic_clock_ms() - script.began_ms);
+    reply_bulk_array(cx.reply, script.args.argv());
+    reply_pair(cx.reply, "duration_ms", monotonic_clock_ms() - script.began_ms);
   });
   if (!runs) cx.reply.null();
   const FunctionStore::Libraries libraries = function_store().all();
@@ -147,10 +138,8 @@ void cmd_function_stats(Context& cx, Args) {
   cx.reply.map(1);
   cx.reply.bulk("LUA");
   cx.reply.map(2);
-  cx.reply.bulk("libraries_count");
-  cx.reply.integer(static_cast<int64_t>(libraries.size()));
-  cx.reply.bulk("functions_count");
-  cx.reply.integer(static_cast<int64_t>(functions));
+  reply_pair(cx.reply, "libraries_count", libraries.size());
+  reply_pair(cx.reply, "functions_count", functions);
 }
 
 // As a dump.rdb has them: opcode and code for each, then version and checksum.
@@ -192,27 +181,24 @@ void cmd_function_restore(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-void cmd_function_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "DELETE <library>",
-      "    Drops a library with its functions.",
-      "DUMP",
-      "    Returns all libraries as one text for RESTORE.",
-      "FLUSH [ASYNC|SYNC]",
-      "    Drops all libraries.",
-      "KILL",
-      "    Ends the functions that run, if they have written nothing yet.",
-      "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
-      "    Returns the libraries and their functions.",
-      "LOAD [REPLACE] <code>",
-      "    Brings a library.",
-      "RESTORE <text> [APPEND|FLUSH|REPLACE]",
-      "    Brings the libraries of a DUMP.",
-      "STATS",
-      "    Returns the function that runs, and how many there are.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kFunctionHelp[] = {
+    "DELETE <library>",
+    "    Drops a library with its functions.",
+    "DUMP",
+    "    Returns all libraries as one text for RESTORE.",
+    "FLUSH [ASYNC|SYNC]",
+    "    Drops all libraries.",
+    "KILL",
+    "    Ends the functions that run, if they have written nothing yet.",
+    "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
+    "    Returns the libraries and their functions.",
+    "LOAD [REPLACE] <code>",
+    "    Brings a library.",
+    "RESTORE <text> [APPEND|FLUSH|REPLACE]",
+    "    Brings the libraries of a DUMP.",
+    "STATS",
+    "    Returns the function that runs, and how many there are.",
+};
 
 // ---- rows
 
@@ -248,13 +234,7 @@ constexpr CommandSpec kFunctionTable[] = {
      .summary = "Drops all libraries.",
      .syntax = "[flush-type{ASYNC | SYNC}]",
      .tips = "request_policy:all_shards response_policy:all_succeeded"},
-    {.name = "function|help",
-     .run = cmd_function_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "7.0.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of FUNCTION."},
+    help_row<kFunctionHelp>("function|help", "Explains the subcommands of FUNCTION.", "7.0.0"),
     {.name = "function|kill",
      .run = cmd_function_kill,
      .arity = 2,

@@ -103,23 +103,20 @@ void cmd_script_show(Context& cx, Args args) {
   script != nullptr ? cx.reply.bulk(script->text) : cx.reply.error(err::kNoScript);
 }
 
-void cmd_script_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "DEBUG NO",
-      "    Does nothing, since there is no debugger to switch off.",
-      "EXISTS <sha1> [<sha1> ...]",
-      "    Tells which of these scripts are known.",
-      "FLUSH [ASYNC|SYNC]",
-      "    Forgets all scripts.",
-      "KILL",
-      "    Ends the scripts that run, if they have written nothing yet.",
-      "LOAD <script>",
-      "    Keeps a script for EVALSHA.",
-      "SHOW <sha1>",
-      "    Returns the text of a script.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kScriptHelp[] = {
+    "DEBUG NO",
+    "    Does nothing, since there is no debugger to switch off.",
+    "EXISTS <sha1> [<sha1> ...]",
+    "    Tells which of these scripts are known.",
+    "FLUSH [ASYNC|SYNC]",
+    "    Forgets all scripts.",
+    "KILL",
+    "    Ends the scripts that run, if they have written nothing yet.",
+    "LOAD <script>",
+    "    Keeps a script for EVALSHA.",
+    "SHOW <sha1>",
+    "    Returns the text of a script.",
+};
 
 // ---- rows
 
@@ -155,13 +152,7 @@ constexpr CommandSpec kScriptTable[] = {
      .syntax = "[flush-type@6.2.0{ASYNC | SYNC}]",
      .tips = "request_policy:all_nodes response_policy:all_succeeded",
      .history = "6.2.0 ASYNC and SYNC.\n"},
-    {.name = "script|help",
-     .run = cmd_script_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "5.0.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of SCRIPT."},
+    help_row<kScriptHelp>("script|help", "Explains the subcommands of SCRIPT.", "5.0.0"),
     {.name = "script|kill",
      .run = cmd_script_kill,
      .arity = 2,

@@ -207,6 +207,15 @@ TEST_CASE("scripts: those that are gone take no memory") {
   CHECK(interpreter_bytes() < before + full / 10);
 }
 
+TEST_CASE("scripts: an empty flag is refused, and does not hide the flags after it") {
+  TestServer server;
+  for (const std::string flags : {",no-writes", "allow-oom,,no-writes"}) {
+    CHECK_EQ(server.run({"eval", "#!lua flags=" + flags + "\nredis.call('set', 'k', 1)", "0"}),
+             "-ERR Unexpected flag in script shebang: ");
+  }
+  CHECK_EQ(server.run("exists k"), ":0");
+}
+
 // As redis-server 7.0.15 and valkey-server 8.0.1 answer.
 TEST_CASE("scripts: at the limit one with flags is refused as a command is, unless they allow it") {
   TestServer server;

@@ -37,10 +37,7 @@ void debug_index_commands(Context& cx, Args) {
   cx.reply.array(indexes.size());
   for (const IndexCommands& commands : indexes) {
     cx.reply.array(commands.size());
-    for (const std::vector<std::string>& command : commands) {
-      cx.reply.array(command.size());
-      for (const std::string& word : command) cx.reply.bulk(word);
-    }
+    for (const std::vector<std::string>& command : commands) reply_bulk_array(cx.reply, command);
   }
 }
 

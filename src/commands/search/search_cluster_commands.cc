@@ -28,21 +28,13 @@ void answer_node(search_service::SearchTask& task, Args args, Reply& reply) {
   if (task.ok()) reply.bulk(answer);
 }
 
-void cmd_ft_node_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {"(READ|WRITE) <message>",
-                              "    Only the nodes of a cluster send these."};
-  reply_help(cx, kLines);
-}
+constexpr Bytes kFtNodeHelp[] = {"(READ|WRITE) <message>",
+                                 "    Only the nodes of a cluster send these."};
 
 constexpr uint64_t kBetweenNodes = kAdmin | kNoscript | kNoMulti | kSystem;
 
 constexpr CommandSpec kSearchNodeRows[] = {
-    {.name = "ft._node|help",
-     .run = cmd_ft_node_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of FT._NODE."},
+    help_row<kFtNodeHelp>("ft._node|help", "Explains the subcommands of FT._NODE."),
     {.name = "ft._node|read",
      .run = as_task<answer_node>,
      .arity = -3,

@@ -74,7 +74,7 @@ void set_fixed_setting(Context& cx, const SearchSetting& setting, Bytes value) {
   const std::string fact =
       std::string(setting.name) + " is fixed at " + std::string(setting.fixed_value);
   if (!setting.name.starts_with("MAX") || !parse_int(value)) return cx.reply.error("ERR " + fact);
-  log::warning("search", "FT.CONFIG SET has no effect: %s", fact.c_str());
+  log::warning("search", "FT.CONFIG SET has no effect: {}", fact);
   cx.reply.ok();
 }
 

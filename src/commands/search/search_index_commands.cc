@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "command_api/arguments.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "commands/search/valkey_clients.h"
@@ -43,9 +44,9 @@ void warn_of_covered_stores(const Server& server, const search::Definition& defi
   for (const StorePointer& store : search_service::covered_stores(server, definition)) {
     if (store->mirror != nullptr) continue;
     log::warning("search",
-                 "index '%s' finds only the keys of map '%s' that are in memory, and not the other "
+                 "index '{}' finds only the keys of map '{}' that are in memory, and not the other "
                  "rows of its store",
-                 printable(definition.name, 100).c_str(), printable(store->name, 100).c_str());
+                 printable(definition.name, 100), printable(store->name, 100));
   }
 }
 
@@ -142,8 +143,7 @@ void list_indexes(SearchTask& task, Args, Reply& reply) {
   for (const auto& [name, named] : index_set->by_name) {
     if (task.may_use(named.index->definition(), acl::kReads)) names.emplace_back(name);
   }
-  reply.set(names.size());
-  for (const Bytes name : names) reply.bulk(name);
+  reply_bulk_set(reply, names);
 }
 
 // ---- aliases
@@ -189,8 +189,7 @@ void list_aliases(SearchTask& task, Args args, Reply& reply) {
   if (entry == nullptr || entry->argv[0] != args[1])  // go-redis looks for the last words
     return fail_without_index(task, args[1], std::string(err::kNoIndex) + ": index not found");
   if (!require_index(task, *entry)) return;
-  reply.set(entry->aliases.size());
-  for (const std::string& alias : entry->aliases) reply.bulk(alias);
+  reply_bulk_set(reply, entry->aliases);
 }
 
 constexpr CommandSpec kSearchIndexRows[] = {

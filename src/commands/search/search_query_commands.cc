@@ -252,15 +252,12 @@ void describe_index(SearchTask& task, Args args, Reply& reply) {
                      asked.index->index.vector_stores(), cached_only_maps);
 }
 
-void cmd_ft_cursor_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "DEL <index> <cursor>",
-      "    Closes a cursor.",
-      "READ <index> <cursor> [COUNT <count>]",
-      "    Returns the next rows of a cursor.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kFtCursorHelp[] = {
+    "DEL <index> <cursor>",
+    "    Closes a cursor.",
+    "READ <index> <cursor> [COUNT <count>]",
+    "    Returns the next rows of a cursor.",
+};
 
 constexpr CommandSpec kSearchCursorRows[] = {
     {.name = "ft.cursor|del",
@@ -270,12 +267,7 @@ constexpr CommandSpec kSearchCursorRows[] = {
      .complexity = "O(1)",
      .summary = "Closes a cursor.",
      .syntax = "index:string cursor"},
-    {.name = "ft.cursor|help",
-     .run = cmd_ft_cursor_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of FT.CURSOR."},
+    help_row<kFtCursorHelp>("ft.cursor|help", "Explains the subcommands of FT.CURSOR."),
     {.name = "ft.cursor|read",
      .run = as_task<read_cursor>,
      .arity = -4,

@@ -5,8 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/numbers.h"
+#include "base/format.h"
 #include "base/text.h"
+#include "command_api/arguments.h"
 #include "commands/families.h"
 #include "commands/search/search_support.h"
 #include "commands/search/valkey_clients.h"
@@ -24,8 +25,8 @@ using search_service::SearchTask;
 using search_service::SynonymRecord;
 
 std::string too_many_synonyms() {
-  return "ERR the synonym groups of an index can have at most " + to_text(Synonyms::kTermsMax) +
-         " terms";
+  return formatted("ERR the synonym groups of an index can have at most {} terms",
+                   Synonyms::kTermsMax);
 }
 
 // SKIPINITIALSCAN asks to spare a scan of the documents, and synonyms never need one.
@@ -38,8 +39,8 @@ Result<std::vector<search::Synonym>> read_synonyms(Args args) {
     return !name.empty() && name.size() <= Synonyms::kNameBytesMax;
   };
   if (!fits(group) || !std::ranges::all_of(terms, fits))
-    return Error{"ERR a synonym and the id of its group must have 1 to " +
-                 to_text(Synonyms::kNameBytesMax) + " bytes"};
+    return Error{formatted("ERR a synonym and the id of its group must have 1 to {} bytes",
+                           Synonyms::kNameBytesMax)};
   std::vector<search::Synonym> synonyms;
   synonyms.reserve(terms.size());
   for (const Bytes term : terms) synonyms.push_back({std::string(group), lowered(term)});
@@ -75,7 +76,6 @@ void update_synonyms(SearchTask& task, Args args, Reply& reply) {
   if (!synonyms) return;
   const auto coordinator = search_service::make_coordinator(task);
   coordinator->pull_catalog();
-  coordinator->require_synonyms();
   const bool is_changed = task.edit_catalog([&](IndexCatalog& catalog) {
     if (const CatalogEntry* const entry = readable_entry(task, catalog, args[1]))
       add_synonyms(task, catalog, *entry, std::move(*synonyms));
@@ -97,8 +97,7 @@ void dump_synonyms(SearchTask& task, Args args, Reply& reply) {
   reply.map(groups_by_term.size());
   for (const auto& [term, groups] : groups_by_term) {
     reply.bulk(term);
-    reply.array(groups.size());
-    for (const Bytes group : groups) reply.bulk(group);
+    reply_bulk_array(reply, groups);
   }
 }
 

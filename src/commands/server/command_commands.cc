@@ -32,26 +32,15 @@ const CommandSpec* find_by_full_name(Bytes name) {
 
 // -- COMMAND INFO
 
-void reply_bulk_set(Reply& reply, std::span<const Bytes> argv) {
-  reply.set(argv.size());
-  for (const Bytes arg : argv) reply.bulk(arg);
-}
-
 void reply_status_set(Reply& reply, std::span<const Bytes> argv, Bytes prefix) {
   reply.set(argv.size());
   for (const Bytes arg : argv) reply.simple(std::string(prefix) + std::string(arg));
 }
 
-void reply_number(Reply& reply, Bytes name, int64_t value) {
-  reply.bulk(name);
-  reply.integer(value);
-}
-
 void reply_unknown(Reply& reply, Bytes name) {
   reply.bulk(name);
   reply.map(2);
-  reply.bulk("type");
-  reply.bulk("unknown");
+  reply_pair(reply, "type", "unknown");
   reply.bulk("spec");
   reply.map(0);
 }
@@ -61,17 +50,15 @@ void reply_begin_search(Reply& reply, const KeySpec& keys) {
   if (keys.first == 0) return reply_unknown(reply, "begin_search");
   reply.bulk("begin_search");
   reply.map(2);
-  reply.bulk("type");
-  reply.bulk(keys.keyword != nullptr ? "keyword" : "index");
+  reply_pair(reply, "type", keys.keyword != nullptr ? "keyword" : "index");
   reply.bulk("spec");
   if (keys.keyword != nullptr) {
     reply.map(2);
-    reply.bulk("keyword");
-    reply.bulk(keys.keyword);
-    reply_number(reply, "startfrom", keys.first);
+    reply_pair(reply, "keyword", keys.keyword);
+    reply_pair(reply, "startfrom", keys.first);
   } else {
     reply.map(1);
-    reply_number(reply, "index", keys.count_at > 0 ? keys.count_at : keys.first);
+    reply_pair(reply, "index", keys.count_at > 0 ? keys.count_at : keys.first);
   }
 }
 
@@ -80,21 +67,19 @@ void reply_find_keys(Reply& reply, const KeySpec& keys) {
   if (keys.first == 0) return reply_unknown(reply, "find_keys");
   reply.bulk("find_keys");
   reply.map(2);
-  reply.bulk("type");
   const bool counted = keys.count_at > 0;
-  reply.bulk(counted ? "keynum" : "range");
+  reply_pair(reply, "type", counted ? "keynum" : "range");
   reply.bulk("spec");
   reply.map(3);
   if (counted) {
-    reply_number(reply, "keynumidx", 0);
-    reply_number(reply, "firstkey", keys.first - keys.count_at);
-    reply_number(reply, "keystep", keys.step);
+    reply_pair(reply, "keynumidx", 0);
+    reply_pair(reply, "firstkey", keys.first - keys.count_at);
+    reply_pair(reply, "keystep", keys.step);
   } else {
-    reply_number(reply, "lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
-    reply_number(reply, "keystep", keys.step);
+    reply_pair(reply, "lastkey", keys.last < 0 ? keys.last : keys.last - keys.first);
+    reply_pair(reply, "keystep", keys.step);
     // Half of the arguments after a keyword are keys, unless it is searched from the end.
-    reply_number(reply, "limit",
-                 keys.keyword != nullptr && keys.first > 0 && keys.last < 0 ? 2 : 0);
+    reply_pair(reply, "limit", keys.keyword != nullptr && keys.first > 0 && keys.last < 0 ? 2 : 0);
   }
 }
 
@@ -120,7 +105,7 @@ void write_command_info(Reply& reply, const CommandSpec& spec) {
   reply.integer(keys.last);
   reply.integer(keys.step);
   reply_status_set(reply, acl_categories(spec), "@");
-  reply_bulk_set(reply, words_of(spec.tips));
+  reply_bulk_set(reply, split_words<Bytes>(spec.tips));
   reply_key_uses(reply, spec);
   if (spec.subcommands.empty()) return reply.set(0);
   reply.array(spec.subcommands.size());
@@ -208,8 +193,7 @@ void cmd_command_list(Context& cx, Args args) {
       if (matches(filter, subcommand)) names.push_back(subcommand.name);
     }
   }
-  cx.reply.array(names.size());
-  for (const Bytes name : names) cx.reply.bulk(name);
+  reply_bulk_array(cx.reply, names);
 }
 
 // -- COMMAND DOCS
@@ -234,18 +218,14 @@ struct UsedKey {
 
 // The keys of the request after "COMMAND GETKEYS". Nothing: the error is replied.
 std::optional<std::vector<UsedKey>> used_keys(Context& cx, Args args) {
-  const auto refuse = [&](Bytes error) {
-    cx.reply.error(error);
-    return std::nullopt;
-  };
   const std::span<const Bytes> argv = args.argv().subspan(2);
   const CommandSpec* spec = command_table().resolve(argv);
   if (spec == nullptr || (argv.size() > 1 && !spec->subcommands.empty()))
-    return refuse(err::kInvalidCommand);
+    return nothing(cx, err::kInvalidCommand);
   const std::vector<KeyUse> uses = key_uses(*spec);
   if (uses.empty() || uses.front().flags.has(KeyFlags::kNotKey))
-    return refuse(err::kNoKeyArguments);
-  if (!arity_matches(*spec, argv.size())) return refuse(err::kInvalidKeyArity);
+    return nothing(cx, err::kNoKeyArguments);
+  if (!arity_matches(*spec, argv.size())) return nothing(cx, err::kInvalidKeyArity);
   std::vector<UsedKey> keys;
   for_each_access(*spec, argv, 0, [&](const KeyAccess& access) {
     if (access.row_flags.has(KeyFlags::kAnyNamed)) keys.push_back({access.name(), access.flags()});
@@ -254,7 +234,8 @@ std::optional<std::vector<UsedKey>> used_keys(Context& cx, Args args) {
     return use.keys.count_at > 0 && key_range_by_rule(use.keys, argv).count == 0;
   };
   const bool lacks_keys = keys.empty() || std::ranges::any_of(uses, has_bad_count);
-  if (lacks_keys && !(spec->flags & kNoMandatoryKeys)) return refuse(err::kInvalidKeyArguments);
+  if (lacks_keys && !(spec->flags & kNoMandatoryKeys))
+    return nothing(cx, err::kInvalidKeyArguments);
   return keys;
 }
 

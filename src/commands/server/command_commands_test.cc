@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/text.h"
 #include "command_api/introspection.h"
 #include "command_api/syntax.h"
 #include "commands/testing/test_server.h"
@@ -180,7 +181,7 @@ TEST_CASE("COMMAND tells of all rows") {
 void check_row(const CommandSpec& spec) {
   const auto known = acl_categories();
   INFO(spec.name);
-  for (const std::string_view word : words_of(spec.acl)) {
+  for (const std::string_view word : split_words<Bytes>(spec.acl)) {
     CHECK(word.starts_with('@'));
     CHECK(std::ranges::find(known, word.substr(1)) != known.end());
   }

@@ -5,17 +5,13 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "command_api/arguments.h"
 #include "command_api/syntax.h"
 #include "command_api/table.h"
 #include "commands/families.h"
 
 namespace cobnut {
 namespace {
-
-void reply_pair(Reply& reply, Bytes name, Bytes value) {
-  reply.bulk(name);
-  reply.bulk(value);
-}
 
 void reply_doc_flags(Reply& reply, Bytes name, std::span<const Bytes> names) {
   reply.bulk(name);
@@ -49,10 +45,7 @@ void reply_argument(Reply& reply, const ArgumentDoc& argument) {
   reply_pair(reply, "name", argument.name);
   reply_pair(reply, "type", argument.type);
   if (shown) reply_pair(reply, "display_text", argument.name);
-  if (argument.key_spec >= 0) {
-    reply.bulk("key_spec_index");
-    reply.integer(argument.key_spec);
-  }
+  if (argument.key_spec >= 0) reply_pair(reply, "key_spec_index", argument.key_spec);
   if (argument.token) reply_pair(reply, "token", *argument.token);
   if (!argument.since.empty()) reply_pair(reply, "since", argument.since);
   if (!argument.deprecated_since.empty())
@@ -69,12 +62,7 @@ void reply_arguments(Reply& reply, std::span<const ArgumentDoc> arguments) {
 
 // Lines of a version, a blank and a note.
 void reply_doc_history(Reply& reply, Bytes history) {
-  std::vector<Bytes> lines;
-  while (!history.empty()) {
-    const size_t end = history.find('\n');
-    lines.push_back(history.substr(0, end));
-    history.remove_prefix(end + 1);
-  }
+  const std::vector<Bytes> lines = split_parts<Bytes>(history, '\n');
   reply.bulk("history");
   reply.set(lines.size());
   for (const Bytes line : lines) {
@@ -120,22 +108,18 @@ void reply_document(Reply& reply, const CommandSpec& spec) {
 std::string reference_of(const CommandSpec& spec) {
   std::string text = "`" + to_upper(spec.name) + "`";
   if (spec.subcommands.empty()) return text;
-  std::string names;
-  for (const CommandSpec& subcommand : spec.subcommands) {
-    if (!names.empty()) names += ", ";
-    names += to_upper(subcommand.name.substr(spec.name.size() + 1));
-  }
-  return text + " (" + names + ")";
+  const auto own_name = [&](const CommandSpec& sub) {
+    return sub.name.substr(spec.name.size() + 1);
+  };
+  return text + " (" + to_upper(join(spec.subcommands, ", ", own_name)) + ")";
 }
-
-std::string written_arguments(std::span<const ArgumentDoc> arguments, Bytes separator);
 
 std::string written_argument(const ArgumentDoc& argument) {
   const bool is_choice = argument.type == "oneof";
   const std::string token(argument.token.value_or(""));
   std::string value = argument.type == "pure-token" ? "" : argument.name;
   if (!argument.arguments.empty())
-    value = written_arguments(argument.arguments, is_choice ? " | " : " ");
+    value = join(argument.arguments, is_choice ? " | " : " ", written_argument);
   if (is_choice && (!argument.optional || argument.multiple || !token.empty()))
     value = "<" + value + ">";
   std::string text = token + (token.empty() || value.empty() ? "" : " ") + value;
@@ -143,18 +127,11 @@ std::string written_argument(const ArgumentDoc& argument) {
   return argument.optional ? "[" + text + "]" : text;
 }
 
-std::string written_arguments(std::span<const ArgumentDoc> arguments, Bytes separator) {
-  std::string text;
-  for (const ArgumentDoc& argument : arguments)
-    text.append(text.empty() ? "" : separator).append(written_argument(argument));
-  return text;
-}
-
 std::string syntax_line(const CommandSpec& spec) {
   Result<std::vector<ArgumentDoc>> arguments = parse_syntax(spec.syntax);
   ASSERT(arguments.ok());  // a test reads all rows
   return to_upper(spec.name) + "\t" + std::string(spec.since) + "\t" +
-         written_arguments(*arguments, " ") + "\n";
+         join(*arguments, " ", written_argument) + "\n";
 }
 
 }  // namespace

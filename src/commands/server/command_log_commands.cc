@@ -9,9 +9,8 @@ namespace cobnut {
 namespace {
 
 void reply_latest(Context& cx, const CommandLog& log, Bytes count_arg) {
-  const std::optional<int64_t> count = integer_argument(cx, count_arg, err::kSlowlogCount);
+  const std::optional<int64_t> count = bounded_argument(cx, count_arg, err::kSlowlogCount, -1);
   if (!count) return;
-  if (*count < -1) return cx.reply.error(err::kSlowlogCount);
   const auto commands = log.latest(*count < 0 ? SIZE_MAX : static_cast<size_t>(*count));
   cx.reply.array(commands.size());
   for (const LoggedCommand& command : commands) {
@@ -19,8 +18,7 @@ void reply_latest(Context& cx, const CommandLog& log, Bytes count_arg) {
     cx.reply.integer(command.id);
     cx.reply.integer(command.time_s);
     cx.reply.integer(command.amount);
-    cx.reply.array(command.argv.size());
-    for (const std::string& arg : command.argv) cx.reply.bulk(arg);
+    reply_bulk_array(cx.reply, command.argv);
     cx.reply.bulk(command.address);
     cx.reply.bulk(command.client_name);
   }
@@ -54,20 +52,17 @@ void cmd_commandlog_reset(Context& cx, Args args) {
   cx.reply.ok();
 }
 
-void cmd_commandlog_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "GET <count> <type>",
-      "    The latest commands of a type, all if the count is -1. Of each: number, Unix time,",
-      "    amount, its words, the client's address, the client's name.",
-      "    The amount: microseconds of a slow command, else bytes of its request or reply.",
-      "LEN <type>",
-      "    How many commands of a type are kept.",
-      "RESET <type>",
-      "    Forgets them.",
-      "Types: slow, large-request, large-reply.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kCommandlogHelp[] = {
+    "GET <count> <type>",
+    "    The latest commands of a type, all if the count is -1. Of each: number, Unix time,",
+    "    amount, its words, the client's address, the client's name.",
+    "    The amount: microseconds of a slow command, else bytes of its request or reply.",
+    "LEN <type>",
+    "    How many commands of a type are kept.",
+    "RESET <type>",
+    "    Forgets them.",
+    "Types: slow, large-request, large-reply.",
+};
 
 // -- SLOWLOG
 
@@ -85,18 +80,15 @@ void cmd_slowlog_reset(Context& cx, Args) {
   cx.reply.ok();
 }
 
-void cmd_slowlog_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "GET [<count>]",
-      "    The latest slow commands, 10 of them if no count is given, all if it is -1. Of each:",
-      "    number, Unix time, microseconds, its words, the client's address, the client's name.",
-      "LEN",
-      "    How many slow commands are kept.",
-      "RESET",
-      "    Forgets them all.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kSlowlogHelp[] = {
+    "GET [<count>]",
+    "    The latest slow commands, 10 of them if no count is given, all if it is -1. Of each:",
+    "    number, Unix time, microseconds, its words, the client's address, the client's name.",
+    "LEN",
+    "    How many slow commands are kept.",
+    "RESET",
+    "    Forgets them all.",
+};
 
 constexpr uint64_t kCommandLogFlags = kAdmin | kLoading | kStale;
 
@@ -110,13 +102,8 @@ constexpr CommandSpec kCommandlogTable[] = {
      .summary = "Returns the latest commands that took long, or had a large request or reply.",
      .syntax = "count:integer type{SLOW | LARGE-REQUEST | LARGE-REPLY}",
      .tips = "request_policy:all_nodes nondeterministic_output"},
-    {.name = "commandlog|help",
-     .run = cmd_commandlog_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "8.1.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of COMMANDLOG."},
+    help_row<kCommandlogHelp>("commandlog|help", "Explains the subcommands of COMMANDLOG.",
+                              "8.1.0"),
     {.name = "commandlog|len",
      .run = cmd_commandlog_len,
      .arity = 3,
@@ -148,13 +135,7 @@ constexpr CommandSpec kSlowlogTable[] = {
      .syntax = "[count:integer]",
      .tips = "request_policy:all_nodes nondeterministic_output",
      .history = "4.0.0 The client's address and name.\n"},
-    {.name = "slowlog|help",
-     .run = cmd_slowlog_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "6.2.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of SLOWLOG."},
+    help_row<kSlowlogHelp>("slowlog|help", "Explains the subcommands of SLOWLOG.", "6.2.0"),
     {.name = "slowlog|len",
      .run = cmd_slowlog_len,
      .arity = 2,

@@ -40,10 +40,7 @@ void cmd_config_get(Context& cx, Args args) {
     }
   }
   cx.reply.map(found.size());
-  for (const auto& [name, value] : found) {
-    cx.reply.bulk(name);
-    cx.reply.bulk(value);
-  }
+  for (const auto& [name, value] : found) reply_pair(cx.reply, name, value);
 }
 
 // -- CONFIG SET
@@ -114,11 +111,10 @@ void cmd_config_rewrite(Context& cx, Args) {
                                              wanted.options.aclfile.empty() ? &users : nullptr);
   if (written.ok()) {
     note_files_in_force(server, in_force.options, in_force.users);
-    log::info("config", "CONFIG REWRITE: wrote %s", source.path.c_str());
+    log::info("config", "CONFIG REWRITE: wrote {}", source.path);
     return cx.reply.ok();
   }
-  log::warning("config", "CONFIG REWRITE of %s failed: %s", source.path.c_str(),
-               written.error().c_str());
+  log::warning("config", "CONFIG REWRITE of {} failed: {}", source.path, written.error());
   cx.reply.error("ERR Rewriting config file: " + written.error());
 }
 
@@ -127,8 +123,7 @@ void reply_reload_report(Reply& reply, const ReloadReport& report) {
   for (const auto& [title, names] :
        {std::pair("applied", &report.applied), {"needs-restart", &report.needs_restart}}) {
     reply.bulk(title);
-    reply.array(names->size());
-    for (const std::string& name : *names) reply.bulk(name);
+    reply_bulk_array(reply, *names);
   }
 }
 
@@ -153,8 +148,7 @@ constexpr char kKeepsNoSettings[] = "ERR this server has keep-settings no";
 bool may_also_run(Context& cx, Bytes command) {
   Users& users = cx.server.users;
   if (users.may_run(*users.newest_of(cx.session->info()), {command})) return true;
-  cx.reply.error("NOPERM this needs the permission to run '" + std::string(command) + "' too");
-  return false;
+  return failed(cx, "NOPERM this needs the permission to run '" + std::string(command) + "' too");
 }
 
 void cmd_config_origins(Context& cx, Args) {
@@ -197,27 +191,24 @@ void cmd_config_forget(Context& cx, Args args) {
   defer_to_keeper(cx, args, forget);
 }
 
-void cmd_config_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "EXPORT",
-      "    The kept settings, as the lines of a redis.conf.",
-      "FORGET (OPTION | USER | MAP) <name>",
-      "    Forgets a kept setting, so that the configuration file counts again.",
-      "GET <pattern> [<pattern> ...]",
-      "    The options whose names match one of the patterns, with their values.",
-      "ORIGINS",
-      "    Each setting that is not a default, and where it comes from.",
-      "RELOAD",
-      "    Reads the configuration files again, and applies their edits.",
-      "RESETSTAT",
-      "    Sets the counters of INFO to zero.",
-      "REWRITE",
-      "    Writes the options in force into the configuration file.",
-      "SET <name> <value> [<name> <value> ...]",
-      "    Changes options, all of them or none.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kConfigHelp[] = {
+    "EXPORT",
+    "    The kept settings, as the lines of a redis.conf.",
+    "FORGET (OPTION | USER | MAP) <name>",
+    "    Forgets a kept setting, so that the configuration file counts again.",
+    "GET <pattern> [<pattern> ...]",
+    "    The options whose names match one of the patterns, with their values.",
+    "ORIGINS",
+    "    Each setting that is not a default, and where it comes from.",
+    "RELOAD",
+    "    Reads the configuration files again, and applies their edits.",
+    "RESETSTAT",
+    "    Sets the counters of INFO to zero.",
+    "REWRITE",
+    "    Writes the options in force into the configuration file.",
+    "SET <name> <value> [<name> <value> ...]",
+    "    Changes options, all of them or none.",
+};
 
 constexpr uint64_t kOperator = kAdmin | kNoscript | kLoading | kStale | kSolo;
 
@@ -246,13 +237,7 @@ constexpr CommandSpec kConfigTable[] = {
      .summary = "Returns options.",
      .syntax = "parameter...",
      .history = "7.0.0 Several patterns.\n"},
-    {.name = "config|help",
-     .run = cmd_config_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "5.0.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of CONFIG."},
+    help_row<kConfigHelp>("config|help", "Explains the subcommands of CONFIG.", "5.0.0"),
     {.name = "config|origins",
      .run = cmd_config_origins,
      .arity = 2,

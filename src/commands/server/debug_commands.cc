@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/numbers.h"
@@ -125,8 +126,8 @@ size_t serialized_bytes(const Entry& entry, int64_t now_ms) {
 std::string compression_fields(const Entry& entry) {
   const CompressibleCollection* const value = as_compressible(entry.type(), entry.collection());
   if (value == nullptr || value->compressed_blocks() == 0) return {};
-  return " compressed_blocks:" + std::to_string(value->compressed_blocks()) +
-         " uncompressed_size:" + std::to_string(value->plain_bytes());
+  return formatted(" compressed_blocks:{} uncompressed_size:{}", value->compressed_blocks(),
+                   value->plain_bytes());
 }
 
 void debug_object(Context& cx, Args args) {
@@ -143,13 +144,11 @@ void debug_object(Context& cx, Args args) {
   const uint32_t idle_s = found->idle_seconds(clock_ms);
   // Idle seconds are those of the monotonic clock, and do not begin when Unix seconds do.
   const int64_t used_s = timestamp_at(clock_ms - clock_ms % 1000).unix_ms / 1000 - idle_s;
-  char text[200];
-  snprintf(text, sizeof text,
-           "Value at:%p refcount:1 encoding:%s serializedlength:%zu lru:%lld lru_seconds_idle:%u",
-           static_cast<const void*>(found.entry), std::string(encoding_name(*found.entry)).c_str(),
-           serialized_bytes(*whole, cx.keys.now_ms()), static_cast<long long>(used_s & kAccessMask),
-           idle_s);
-  cx.reply.simple(text + compression_fields(*found.entry));
+  cx.reply.simple(formatted(
+      "Value at:{} refcount:1 encoding:{} serializedlength:{} lru:{} lru_seconds_idle:{}{}",
+      static_cast<const void*>(found.entry), encoding_name(*found.entry),
+      serialized_bytes(*whole, cx.keys.now_ms()), used_s & kAccessMask, idle_s,
+      compression_fields(*found.entry)));
 }
 
 // "value:7", cut to `bytes` or continued with zero bytes; 0: as it is.
@@ -167,17 +166,13 @@ void populate_demote(Context& cx, const Key& key) {
 }
 
 void debug_populate(Context& cx, Args args) {
-  const std::optional<int64_t> count = integer_argument(cx, args[2], err::kNotPositive);
+  const std::optional<int64_t> count = bounded_argument(cx, args[2], err::kNotPositive, 0);
   if (!count) return;
-  if (*count < 0) return cx.reply.error(err::kNotPositive);
   const std::string prefix = std::string(args.size() > 3 ? args[3] : Bytes("key")) + ":";
-  std::optional<int64_t> bytes = 0;
-  if (args.size() > 4) {
-    bytes = integer_argument(cx, args[4], err::kNotPositive);
-    if (!bytes) return;
-    if (*bytes < 0 || *bytes > cx.server.options.current().proto_max_bulk_len)
-      return cx.reply.error(err::kNotPositive);
-  }
+  const int64_t bytes_max = cx.server.options.current().proto_max_bulk_len;
+  const std::optional<int64_t> bytes =
+      args.size() > 4 ? bounded_argument(cx, args[4], err::kNotPositive, 0, bytes_max) : 0;
+  if (!bytes) return;
   for (int64_t i = 0; i < *count; i++) {
     const std::string name = prefix + to_text(i);
     const Key key{Bytes(name)};
@@ -359,7 +354,7 @@ void debug_sleep(Context& cx, Args args) {
 }
 
 void debug_log(Context& cx, Args args) {
-  log::warning("debug", "DEBUG LOG: %.*s", shown_size(args[2]), args[2].data());
+  log::warning("debug", "DEBUG LOG: {}", args[2].substr(0, log::kFormattedBytesMax));
   cx.reply.ok();
 }
 

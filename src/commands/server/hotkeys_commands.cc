@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "cluster/slot_sets.h"
@@ -38,10 +39,7 @@ class HotKeyArguments {
 
  private:
   Bytes next() { return std::exchange(rest_, rest_.subspan(1)).front(); }
-  bool fail(Bytes error) {
-    cx_.reply.error(error);
-    return false;
-  }
+  bool fail(Bytes error) { return failed(cx_, error); }
 
   bool read_positive(int64_t* number, int64_t most, Bytes error) {
     *number = parse_int(next()).value_or(0);
@@ -89,8 +87,7 @@ class HotKeyArguments {
     for (; count > 0; count--) {
       const auto slot = static_cast<size_t>(parse_int(next()).value_or(-1));
       if (slot >= kSlots) return fail(err::kSlotOutOfRange);
-      if (!trackable[slot])
-        return fail("ERR slot " + std::to_string(slot) + " not handled by this node");
+      if (!trackable[slot]) return fail(formatted("ERR slot {} not handled by this node", slot));
       if (chosen[slot]) return fail(err::kHotkeysSlotTwice);
       chosen[slot] = true;
     }
@@ -159,10 +156,7 @@ void hotkeys_reply_slots(Reply& reply, const SlotSet& slots) {
 void hotkeys_reply_keys(Reply& reply, Bytes name, const std::vector<CountedKey>& keys) {
   reply.bulk(name);
   reply.array(2 * keys.size());
-  for (const CountedKey& key : keys) {
-    reply.bulk(key.name);
-    reply.integer(static_cast<int64_t>(key.amount));
-  }
+  for (const CountedKey& key : keys) reply_pair(reply, key.name, key.amount);
 }
 
 void cmd_hotkeys_get(Context& cx, Args) {
@@ -170,39 +164,32 @@ void cmd_hotkeys_get(Context& cx, Args) {
   if (!report) return cx.reply.null();
   const HotKeySettings& settings = report->settings;
   const auto figures = hotkeys_figures(*report);
-  const auto reply_figure = [&](Bytes name, int64_t value) {
-    cx.reply.bulk(name);
-    cx.reply.integer(value);
-  };
   cx.reply.array(1);
   cx.reply.map(3 + figures.size() + settings.by_cpu + settings.by_net);
-  reply_figure("tracking-active", report->is_active);
-  reply_figure("sample-ratio", settings.sample_ratio);
+  reply_pair(cx.reply, "tracking-active", report->is_active);
+  reply_pair(cx.reply, "sample-ratio", settings.sample_ratio);
   hotkeys_reply_slots(cx.reply,
                       settings.slots ? *settings.slots : trackable_slots(cx.server.cluster));
-  for (const auto& [name, value] : figures) reply_figure(name, value);
+  for (const auto& [name, value] : figures) reply_pair(cx.reply, name, value);
   for (CountedKey& key : report->by_ns) key.amount = begun_microseconds(key.amount);
   if (settings.by_cpu) hotkeys_reply_keys(cx.reply, "by-cpu-time-us", report->by_ns);
   if (settings.by_net) hotkeys_reply_keys(cx.reply, "by-net-bytes", report->by_bytes);
 }
 
-void cmd_hotkeys_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "START METRICS <count> [CPU] [NET] [<option> ...]",
-      "    Begins to count the time or the bytes of commands for their keys. Options:",
-      "    * COUNT <k>: how many keys GET lists, 1 to 64. The default is 10.",
-      "    * DURATION <seconds>: stops after this time.",
-      "    * SAMPLE <ratio>: counts one of so many commands.",
-      "    * SLOTS <count> <slot> [<slot> ...]: counts only these slots of a cluster node.",
-      "STOP",
-      "    Stops counting, and keeps the results.",
-      "GET",
-      "    The hottest keys, and the totals.",
-      "RESET",
-      "    Frees the results, after STOP.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kHotkeysHelp[] = {
+    "START METRICS <count> [CPU] [NET] [<option> ...]",
+    "    Begins to count the time or the bytes of commands for their keys. Options:",
+    "    * COUNT <k>: how many keys GET lists, 1 to 64. The default is 10.",
+    "    * DURATION <seconds>: stops after this time.",
+    "    * SAMPLE <ratio>: counts one of so many commands.",
+    "    * SLOTS <count> <slot> [<slot> ...]: counts only these slots of a cluster node.",
+    "STOP",
+    "    Stops counting, and keeps the results.",
+    "GET",
+    "    The hottest keys, and the totals.",
+    "RESET",
+    "    Frees the results, after STOP.",
+};
 
 constexpr CommandSpec kHotkeysTable[] = {
     {.name = "hotkeys|get",
@@ -213,13 +200,7 @@ constexpr CommandSpec kHotkeysTable[] = {
      .complexity = "O(N) where N is the number of threads",
      .summary = "Returns the keys whose commands took the most time or bytes.",
      .tips = "nondeterministic_output request_policy:special response_policy:special"},
-    {.name = "hotkeys|help",
-     .run = cmd_hotkeys_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "8.6.1",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of HOTKEYS."},
+    help_row<kHotkeysHelp>("hotkeys|help", "Explains the subcommands of HOTKEYS.", "8.6.1"),
     {.name = "hotkeys|reset",
      .run = cmd_hotkeys_reset,
      .arity = 2,

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "base/errors.h"
+#include "base/format.h"
+#include "base/text.h"
 #include "config/option_table.h"
 #include "executor/tasks/task.h"
 #include "types/hash/hash.h"
@@ -47,7 +49,7 @@ std::string size_bin_label(size_t bin) {
 std::string size_bins_text(const SizeBins& bins) {
   std::vector<std::string> filled;
   for (size_t bin = 0; bin < bins.size(); bin++) {
-    if (bins[bin] > 0) filled.push_back(size_bin_label(bin) + "=" + std::to_string(bins[bin]));
+    if (bins[bin] > 0) filled.push_back(formatted("{}={}", size_bin_label(bin), bins[bin]));
   }
   return join(filled, ",");
 }
@@ -97,8 +99,7 @@ class KeysizesTask final : public Task {
   std::string text() const {
     std::string all = info_ + (info_.empty() ? "" : "\r\n") + "# Keysizes\r\n";
     for (const auto& [of, bins] : bins_) {
-      all += "db" + std::to_string(of.first) + "_distrib_" + of.second->name + ":" +
-             size_bins_text(bins) + "\r\n";
+      all += formatted("db{}_distrib_{}:{}\r\n", of.first, of.second->name, size_bins_text(bins));
     }
     return all;
   }

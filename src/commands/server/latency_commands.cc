@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
 #include "commands/families.h"
@@ -53,20 +54,16 @@ void cmd_latency_reset(Context& cx, Args args) {
 
 // -- LATENCY DOCTOR
 
-// One decimal.
-std::string short_number(double value) {
-  char text[64];
-  return {text, static_cast<size_t>(snprintf(text, sizeof text, "%.1f", value))};
-}
+std::string with_one_decimal(double value) { return formatted("{:.1f}", value); }
 
 std::string event_line(const std::string& name, const LatencyEvent& event) {
   const LatencySummary summary = summary_of(event);
   std::string line = "- " + name + ": " + std::to_string(event.spikes.size()) +
                      (event.spikes.size() == 1 ? " spike" : " spikes") + ", " +
-                     short_number(summary.average_ms) + " ms on average (mean deviation " +
-                     short_number(summary.deviation_ms) + " ms), the longest ever " +
+                     with_one_decimal(summary.average_ms) + " ms on average (mean deviation " +
+                     with_one_decimal(summary.deviation_ms) + " ms), the longest ever " +
                      std::to_string(event.longest_ms) + " ms";
-  if (summary.period_s > 0) line += ", one every " + short_number(summary.period_s) + " s";
+  if (summary.period_s > 0) line += ", one every " + with_one_decimal(summary.period_s) + " s";
   return line + ".\n";
 }
 
@@ -78,11 +75,12 @@ std::string latency_report(const Options& options,
            " is not monitored: CONFIG SET latency-monitor-threshold <milliseconds> switches it "
            "on.\n";
   if (events.empty())
-    return (has_requests ? "No command or background job has run for " : "Nothing has taken ") +
-           std::to_string(options.latency_monitor_threshold) +
-           " ms or longer (latency-monitor-threshold).\n";
+    return formatted(
+        "{}{} ms or longer (latency-monitor-threshold).\n",
+        has_requests ? "No command or background job has run for " : "Nothing has taken ",
+        options.latency_monitor_threshold);
   std::string report =
-      "What took " + std::to_string(options.latency_monitor_threshold) + " ms or longer:\n\n";
+      formatted("What took {} ms or longer:\n\n", options.latency_monitor_threshold);
   for (const auto& [name, event] : events) report += event_line(name, event);
   report += "\nWhat may help:\n\n";
   if (events.contains("command") || events.contains("fast-command")) {
@@ -137,8 +135,7 @@ void cmd_latency_histogram(Context& cx, Args args) {
   for (const auto& [spec, counts] : found) {
     cx.reply.bulk(spec->name);
     cx.reply.map(2);
-    cx.reply.bulk("calls");
-    cx.reply.integer(static_cast<int64_t>(counts.total()));
+    reply_pair(cx.reply, "calls", counts.total());
     cx.reply.bulk("histogram_usec");
     const auto steps = counts.cumulative_usec();
     cx.reply.map(steps.size());
@@ -149,23 +146,20 @@ void cmd_latency_histogram(Context& cx, Args args) {
   }
 }
 
-void cmd_latency_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "DOCTOR",
-      "    What slow requests have waited for, what the spikes say, and what may help.",
-      "GRAPH <event>",
-      "    The spikes of an event, drawn.",
-      "HISTOGRAM [<command> ...]",
-      "    How many calls of each command took no longer than so many microseconds.",
-      "HISTORY <event>",
-      "    The spikes of an event: Unix time and milliseconds of each.",
-      "LATEST",
-      "    The latest spike of each event: name, Unix time, milliseconds, the longest ever.",
-      "RESET [<event> ...]",
-      "    Forgets the spikes of these events, or of all, and counts the events.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kLatencyHelp[] = {
+    "DOCTOR",
+    "    What slow requests have waited for, what the spikes say, and what may help.",
+    "GRAPH <event>",
+    "    The spikes of an event, drawn.",
+    "HISTOGRAM [<command> ...]",
+    "    How many calls of each command took no longer than so many microseconds.",
+    "HISTORY <event>",
+    "    The spikes of an event: Unix time and milliseconds of each.",
+    "LATEST",
+    "    The latest spike of each event: name, Unix time, milliseconds, the longest ever.",
+    "RESET [<event> ...]",
+    "    Forgets the spikes of these events, or of all, and counts the events.",
+};
 
 constexpr uint64_t kLatencyFlags = kAdmin | kNoscript | kLoading | kStale;
 constexpr std::string_view kLatencyTips =
@@ -189,13 +183,7 @@ constexpr CommandSpec kLatencyTable[] = {
      .summary = "Draws the latency spikes of an event.",
      .syntax = "event",
      .tips = kLatencyTips},
-    {.name = "latency|help",
-     .run = cmd_latency_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "2.8.13",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of LATENCY."},
+    help_row<kLatencyHelp>("latency|help", "Explains the subcommands of LATENCY.", "2.8.13"),
     {.name = "latency|histogram",
      .run = cmd_latency_histogram,
      .arity = -2,

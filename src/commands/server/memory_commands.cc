@@ -1,9 +1,9 @@
 // MEMORY: where the bytes are.
 #include <algorithm>
 #include <cmath>
-#include <cstdio>
 #include <string>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "command_api/arguments.h"
@@ -13,6 +13,7 @@
 #include "memory/memory_limit.h"
 #include "memory/process_memory.h"
 #include "script/script_running.h"
+#include "server_state/memory_curves.h"
 #include "server_state/server.h"
 
 namespace cobnut {
@@ -35,10 +36,6 @@ void cmd_memory_usage(Context& cx, Args args) {
 
 // -- MEMORY STATS
 
-void reply_statistic(Context& cx, Bytes name, uint64_t value) {
-  cx.reply.bulk(name);
-  cx.reply.integer(static_cast<int64_t>(value));
-}
 void reply_real(Context& cx, Bytes name, double value) {
   cx.reply.bulk(name);
   cx.reply.real(value);
@@ -48,9 +45,9 @@ void reply_real(Context& cx, Bytes name, double value) {
 void reply_database(Context& cx, size_t db, uint64_t bytes) {
   cx.reply.bulk("db." + std::to_string(db));
   cx.reply.map(3);
-  reply_statistic(cx, "overhead.hashtable.main", bytes);
-  reply_statistic(cx, "overhead.hashtable.expires", 0);
-  reply_statistic(cx, "overhead.hashtable.slot-to-keys", 0);
+  reply_pair(cx.reply, "overhead.hashtable.main", bytes);
+  reply_pair(cx.reply, "overhead.hashtable.expires", 0);
+  reply_pair(cx.reply, "overhead.hashtable.slot-to-keys", 0);
 }
 
 void cmd_memory_stats(Context& cx, Args) {
@@ -66,50 +63,50 @@ void cmd_memory_stats(Context& cx, Args) {
   }
   constexpr size_t kFields = 34;
   cx.reply.map(kFields + databases);
-  reply_statistic(cx, "peak.allocated", stats.memory_peak);
-  reply_statistic(cx, "total.allocated", used);
-  reply_statistic(cx, "startup.allocated", stats.memory_at_start);
-  reply_statistic(cx, "replication.backlog", 0);
-  reply_statistic(cx, "clients.slaves", 0);
-  reply_statistic(cx, "clients.normal", stats.client_buffer_bytes);
-  reply_statistic(cx, "cluster.links", stats.cluster_link_bytes);
-  reply_statistic(cx, "aof.buffer", stats.log_waiting_bytes);
-  reply_statistic(cx, "lua.caches", stats.script_bytes);
-  reply_statistic(cx, "functions.caches", 0);
+  reply_pair(cx.reply, "peak.allocated", stats.memory_peak);
+  reply_pair(cx.reply, "total.allocated", used);
+  reply_pair(cx.reply, "startup.allocated", stats.memory_at_start);
+  reply_pair(cx.reply, "replication.backlog", 0);
+  reply_pair(cx.reply, "clients.slaves", 0);
+  reply_pair(cx.reply, "clients.normal", stats.client_buffer_bytes);
+  reply_pair(cx.reply, "cluster.links", stats.cluster_link_bytes);
+  reply_pair(cx.reply, "aof.buffer", stats.log_waiting_bytes);
+  reply_pair(cx.reply, "lua.caches", stats.script_bytes);
+  reply_pair(cx.reply, "functions.caches", 0);
   for (size_t db = 0; db < stats.databases.size(); db++) {
     const uint64_t there = stats.databases[db].keys;
     if (there == 0) continue;
     const double part = ratio(there, keys) * static_cast<double>(overhead);
     reply_database(cx, db, static_cast<uint64_t>(part));
   }
-  reply_statistic(cx, "overhead.total", overhead);
-  reply_statistic(cx, "keys.count", keys);
-  reply_statistic(cx, "keys.bytes-per-key", keys == 0 ? 0 : net / keys);
-  reply_statistic(cx, "dataset.bytes", stats.entry_bytes);
+  reply_pair(cx.reply, "overhead.total", overhead);
+  reply_pair(cx.reply, "keys.count", keys);
+  reply_pair(cx.reply, "keys.bytes-per-key", keys == 0 ? 0 : net / keys);
+  reply_pair(cx.reply, "dataset.bytes", stats.entry_bytes);
   reply_real(cx, "dataset.percentage", ratio(stats.entry_bytes, net) * 100);
   reply_real(cx, "peak.percentage", ratio(used, stats.memory_peak) * 100);
-  reply_statistic(cx, "allocator.allocated", stats.allocator_allocated);
-  reply_statistic(cx, "allocator.active", stats.allocator_active);
-  reply_statistic(cx, "allocator.resident", stats.allocator_resident);
+  reply_pair(cx.reply, "allocator.allocated", stats.allocator_allocated);
+  reply_pair(cx.reply, "allocator.active", stats.allocator_active);
+  reply_pair(cx.reply, "allocator.resident", stats.allocator_resident);
   reply_real(cx, "allocator-fragmentation.ratio",
              ratio(stats.allocator_active, stats.allocator_allocated));
-  reply_statistic(cx, "allocator-fragmentation.bytes",
-                  beyond(stats.allocator_active, stats.allocator_allocated));
+  reply_pair(cx.reply, "allocator-fragmentation.bytes",
+             beyond(stats.allocator_active, stats.allocator_allocated));
   reply_real(cx, "allocator-rss.ratio", ratio(stats.allocator_resident, stats.allocator_active));
-  reply_statistic(cx, "allocator-rss.bytes",
-                  beyond(stats.allocator_resident, stats.allocator_active));
+  reply_pair(cx.reply, "allocator-rss.bytes",
+             beyond(stats.allocator_resident, stats.allocator_active));
   reply_real(cx, "rss-overhead.ratio", ratio(stats.process_resident, stats.allocator_resident));
-  reply_statistic(cx, "rss-overhead.bytes",
-                  beyond(stats.process_resident, stats.allocator_resident));
+  reply_pair(cx.reply, "rss-overhead.bytes",
+             beyond(stats.process_resident, stats.allocator_resident));
   reply_real(cx, "fragmentation", ratio(stats.process_resident, used));
-  reply_statistic(cx, "fragmentation.bytes", beyond(stats.process_resident, used));
+  reply_pair(cx.reply, "fragmentation.bytes", beyond(stats.process_resident, used));
   // What Redis does not have.
-  reply_statistic(cx, "pages.mapped", stats.pages_mapped);
-  reply_statistic(cx, "pages.free", stats.pages_free);
-  reply_statistic(cx, "pool.used", stats.pool_used);
-  reply_statistic(cx, "pool.held", stats.pool_committed);
+  reply_pair(cx.reply, "pages.mapped", stats.pages_mapped);
+  reply_pair(cx.reply, "pages.free", stats.pages_free);
+  reply_pair(cx.reply, "pool.used", stats.pool_used);
+  reply_pair(cx.reply, "pool.held", stats.pool_committed);
   reply_real(cx, "pool-fragmentation.ratio", ratio(stats.pool_committed, stats.pool_used));
-  reply_statistic(cx, "metadata.bytes", overhead);
+  reply_pair(cx.reply, "metadata.bytes", overhead);
   reply_real(cx, "metadata.percentage", ratio(overhead, used) * 100);
 }
 
@@ -128,8 +125,8 @@ void cmd_memory_curve(Context& cx, Args args) {
   cx.reply.array(curve->points.size());
   for (const CurvePoint& point : curve->points) {
     cx.reply.map(3);
-    reply_statistic(cx, "bytes", point.bytes);
-    reply_statistic(cx, "keys", point.keys);
+    reply_pair(cx.reply, "bytes", point.bytes);
+    reply_pair(cx.reply, "keys", point.keys);
     cx.reply.bulk("hit-ratio");
     point.hit_ratio ? cx.reply.real(std::round(*point.hit_ratio * 1e4) / 1e4) : cx.reply.null();
   }
@@ -161,8 +158,10 @@ std::string full_maps_report(std::span<const MapStats> maps) {
   for (const MapStats& map : maps) {
     if (map.refused == 0 || !(is_near(map.bytes, map.max_bytes) || is_near(map.keys, map.max_keys)))
       continue;
-    report += "- The map '" + printable(map.name) + "' is at its max-size, and has refused " +
-              to_text(map.refused) + " writes: raise max-size, or let the map evict.\n";
+    report += formatted(
+        "- The map '{}' is at its max-size, and has refused {} writes: raise max-size, or let the "
+        "map evict.\n",
+        printable(map.name), map.refused);
   }
   return report;
 }
@@ -228,12 +227,6 @@ void cmd_memory_doctor(Context& cx, Args) {
 
 // -- MEMORY MALLOC-STATS
 
-void append_line(std::string& report, const char* format, auto... values) {
-  char line[160];
-  const int size = snprintf(line, sizeof line, format, values...);
-  report.append(line, std::min(static_cast<size_t>(size), sizeof line - 1));
-}
-
 // Each size class that has blocks.
 std::string pool_report(const Server& server) {
   Pool::ClassUsage classes[kSizeClasses];
@@ -245,17 +238,19 @@ std::string pool_report(const Server& server) {
     held += pool.committed_bytes();
   }
   std::string report;
-  append_line(report, "Pools of %zu shards: %zu bytes in blocks, %zu held for them\n",
-              server.shards.size(), used, held);
-  append_line(report, "Pages: %zu bytes mapped in units of %zu, %zu free\n",
-              server.pages.mapped_bytes(), server.pages.page_bytes(), server.pages.free_bytes());
-  append_line(report, "%10s %12s %14s %14s %6s\n", "block", "blocks", "used", "held", "full");
+  report += formatted("Pools of {} shards: {} bytes in blocks, {} held for them\n",
+                      server.shards.size(), used, held);
+  report +=
+      formatted("Pages: {} bytes mapped in units of {}, {} free\n", server.pages.mapped_bytes(),
+                server.pages.page_bytes(), server.pages.free_bytes());
+  report +=
+      formatted("{:>10} {:>12} {:>14} {:>14} {:>6}\n", "block", "blocks", "used", "held", "full");
   for (size_t i = 0; i < kSizeClasses; i++) {
     const size_t bytes = classes[i].blocks * kSizeClass[i].bytes();
     if (classes[i].run_bytes == 0) continue;
-    append_line(report, "%10zu %12zu %14zu %14zu %5.1f%%\n", kSizeClass[i].bytes(),
-                classes[i].blocks, bytes, classes[i].run_bytes,
-                ratio(bytes, classes[i].run_bytes) * 100);
+    report +=
+        formatted("{:10} {:12} {:14} {:14} {:5.1f}%\n", kSizeClass[i].bytes(), classes[i].blocks,
+                  bytes, classes[i].run_bytes, ratio(bytes, classes[i].run_bytes) * 100);
   }
   return report;
 }
@@ -271,23 +266,20 @@ void cmd_memory_purge(Context& cx, Args) {
   cx.reply.ok();
 }
 
-void cmd_memory_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "CURVE [<map>]",
-      "    The hit ratio at 1/4, 1/2, 1, 2 and 4 times maxmemory, or the map's max-size.",
-      "DOCTOR",
-      "    What is noticeable about the memory.",
-      "MALLOC-STATS",
-      "    The size classes of the pools, and the report of the general heap's allocator.",
-      "PURGE",
-      "    Gives free pages back to the system.",
-      "STATS",
-      "    Where the bytes are.",
-      "USAGE <key> [SAMPLES <count>]",
-      "    The bytes of a key, its value and its place in the table.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kMemoryHelp[] = {
+    "CURVE [<map>]",
+    "    The hit ratio at 1/4, 1/2, 1, 2 and 4 times maxmemory, or the map's max-size.",
+    "DOCTOR",
+    "    What is noticeable about the memory.",
+    "MALLOC-STATS",
+    "    The size classes of the pools, and the report of the general heap's allocator.",
+    "PURGE",
+    "    Gives free pages back to the system.",
+    "STATS",
+    "    Where the bytes are.",
+    "USAGE <key> [SAMPLES <count>]",
+    "    The bytes of a key, its value and its place in the table.",
+};
 
 constexpr std::string_view kReportTips =
     "nondeterministic_output request_policy:all_shards response_policy:special";
@@ -310,13 +302,7 @@ constexpr CommandSpec kMemoryTable[] = {
      .complexity = "O(N) where N is the number of shards",
      .summary = "Tells what is noticeable about the memory.",
      .tips = kReportTips},
-    {.name = "memory|help",
-     .run = cmd_memory_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "4.0.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of MEMORY."},
+    help_row<kMemoryHelp>("memory|help", "Explains the subcommands of MEMORY.", "4.0.0"),
     {.name = "memory|malloc-stats",
      .run = cmd_memory_malloc_stats,
      .arity = 2,

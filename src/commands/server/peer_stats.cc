@@ -1,14 +1,19 @@
 #include "commands/server/peer_stats.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 
 #include "base/clock.h"
+#include "base/format.h"
+#include "base/text.h"
 #include "cluster/key_migration/key_migrator.h"
-#include "commands/server/group_stats.h"
 #include "config/console_address.h"
+#include "metrics/failover_stats.h"
+#include "server_state/backup_state.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_secret.h"
+#include "server_state/cluster_state.h"
 #include "server_state/failover_group.h"
 #include "server_state/slot_migrations.h"
 
@@ -21,7 +26,7 @@ void gather_backups(const Server& server, ServerStats::Cluster& node) {
   };
   const BackupStats backups = server.backups.stats();
   for (const BackupStats::Copy& copy : backups.copies)
-    add(node.copies_behind, copy.id + "=" + std::to_string(copy.behind_bytes));
+    add(node.copies_behind, formatted("{}={}", copy.id, copy.behind_bytes));
   for (const std::string& id : backups.waits_for) add(node.waits_for, id);
   node.roster = backups.roster;
   node.backups_missing = backups.backups_missing;
@@ -29,6 +34,56 @@ void gather_backups(const Server& server, ServerStats::Cluster& node) {
   node.is_settled = backups.is_settled;
   node.is_whole = backups.is_whole;
   node.replies_without_backup = server.backups.replies_without_backup.load();
+}
+
+PeerRole role_in_group(const PeerView& peer, const GroupView& view) {
+  if (&peer == view.master_peer()) return PeerRole::kMaster;
+  if (peer.only_votes) return PeerRole::kVoter;
+  return peer.has_link || (peer.is_member && view.master) ? PeerRole::kReplica : PeerRole::kNone;
+}
+
+// The master knows what each replica has acknowledged. Another member can only compare two offsets
+// that it has heard at different times.
+uint64_t lag_of_replica(const PeerView& replica, const PeerView& master,
+                        const BackupStats& backups) {
+  const auto copy = std::ranges::find(backups.copies, replica.id, &BackupStats::Copy::id);
+  if (master.is_myself && copy != backups.copies.end()) return copy->behind_bytes;
+  return master.offset - std::min(master.offset, replica.offset);
+}
+
+PeerStats peer_stats_of(const PeerView& peer, const GroupView& view, const BackupStats& backups) {
+  const uint16_t port = peer.port != 0 ? peer.port : peer.tls_port;
+  PeerStats stats{.address = host_and_port(peer.host, port),
+                  .host = peer.host,
+                  .id = peer.id,
+                  .port = port,
+                  .role = role_in_group(peer, view),
+                  .is_myself = peer.is_myself,
+                  .is_member = peer.is_member,
+                  .is_reachable = peer.is_reachable || peer.is_myself,
+                  .is_in_sync = peer.is_in_sync,
+                  .differences = peer.differences,
+                  .refusal = printable(peer.refusal)};
+  if (stats.role == PeerRole::kReplica && view.master)
+    stats.lag_bytes = lag_of_replica(peer, *view.master_peer(), backups);
+  return stats;
+}
+
+// Turns a member's view of its failover group into the figures that operators see.
+FailoverStats group_stats_of(const GroupView& view, const BackupStats& backups,
+                             NodeReadiness readiness) {
+  FailoverStats stats{.state = name_of(view.state),
+                      .waits_for = printable(view.waits_for),
+                      .risk = printable(view.risk),
+                      .epoch = view.epoch,
+                      .members = view.members,
+                      .majority = view.majority,
+                      .can_lose_one = view.can_lose_one,
+                      .is_ready = readiness == NodeReadiness::kReady && !view.has_blocked_port &&
+                                  view.state != GroupView::State::kNoMajority};
+  for (const PeerView& peer : view.peers) stats.peers.push_back(peer_stats_of(peer, view, backups));
+  if (view.master) stats.master = stats.peers[*view.master].address;
+  return stats;
 }
 
 }  // namespace

@@ -119,7 +119,7 @@ class Copy {
       db_ = std::stoi(argv[1]);
     } else if (argv[0] == "ECHO") {
       Bytes arg = argv[1];
-      if (arg.starts_with(Converter::kFallbackMark) || arg == Converter::kStreamMark) return;
+      if (arg.starts_with(Converter::kFallbackMark)) return;
       REQUIRE((arg.starts_with(Converter::kHiddenMark) || arg.starts_with(Converter::kStreamMark)));
       arg.remove_prefix(Converter::kHiddenMark.size());
       execute(take_command(&arg));

@@ -16,6 +16,7 @@
 #include "server_state/cluster_errors.h"
 #include "server_state/failover_errors.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 #include "settings/requests.h"
 
 namespace cobnut {
@@ -200,14 +201,6 @@ void psync_shards(const Server&, Args args, ShardSet& wanted) {
   if (takes_over(args)) wanted.add_all();
 }
 
-// Returns a feature in use that the replica on this connection lacks, or nullptr (I38).
-const FeatureRow* lost_feature(const Context& cx) {
-  replication::ReplicaPeer peer{.features = &cx.server.features};
-  if (const auto& said = cx.session->info().replconf; said != nullptr)
-    peer.say(std::vector<Bytes>(said->begin(), said->end()));
-  return peer.lost_feature();
-}
-
 // PSYNC and SYNC. The connection goes to the replication thread when the replies to earlier
 // requests have left.
 void cmd_psync(Context& cx, Args args) {
@@ -221,11 +214,10 @@ void cmd_psync(Context& cx, Args args) {
   }
   Replication* const replication = cx.server.replication.replication;
   if (replication == nullptr) return cx.reply.error("ERR this process has no replication");
-  if (const FeatureRow* const lost = lost_feature(cx)) return cx.reply.error(lost->refusal);
   if (args.size() >= 3 && !integer_argument(cx, args[2])) {
     return log::warning("replication",
-                        "Replica %s asks for synchronization but with a wrong offset",
-                        cx.session->info().address.c_str());
+                        "Replica {} asks for synchronization but with a wrong offset",
+                        cx.session->info().address);
   }
   const ReplicationStats stats = replication->stats();
   const bool is_replica = cx.server.replication.is_replica.load();
@@ -269,9 +261,9 @@ void cmd_replicaof(Context& cx, Args args) {
     if (replication != nullptr) replication->lead();
     return cx.reply.ok();
   }
-  const std::optional<int64_t> port = integer_argument(cx, args[2], err::kInvalidMasterPort);
+  const std::optional<int64_t> port =
+      bounded_argument(cx, args[2], err::kInvalidMasterPort, 0, kPortMax);
   if (!port) return;
-  if (*port < 0 || *port > kPortMax) return cx.reply.error(err::kInvalidMasterPort);
   if (args[1].empty() || args[1].size() > kHostMax || printable(args[1]) != args[1] ||
       args[1].find(' ') != Bytes::npos)
     return cx.reply.error("ERR Invalid master host");

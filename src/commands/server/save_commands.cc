@@ -59,8 +59,7 @@ bool is_backup_name(Bytes name) {
 }
 
 bool is_subcommand_of_redis(Bytes name) {
-  constexpr Bytes kWords[] = {"abort", "cleanup", "help", "list", "seal", "start", "status"};
-  return std::ranges::any_of(kWords, [&](Bytes arg) { return equal_ignore_case(name, arg); });
+  return has_option({&name, 1}, {"abort", "cleanup", "help", "list", "seal", "start", "status"});
 }
 
 // The log's thread makes the backup. The client waits for it, and its loop serves others.
@@ -94,16 +93,13 @@ void cmd_archive_prune(Context& cx, Args) {
   reply_archive_order(cx, cx.server.archive->prune_now());
 }
 
-void cmd_archive_help(Context& cx, Args) {
-  static constexpr Bytes kLines[] = {
-      "AS <COPY|SUCCESSOR>",
-      "    Whether this server only looks at data of another one, or replaces that one. Only a",
-      "    successor writes to the other's archive and stores.",
-      "PRUNE",
-      "    Deletes all points that are older than archive-keep now, without the usual delay.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kArchiveHelp[] = {
+    "AS <COPY|SUCCESSOR>",
+    "    Whether this server only looks at data of another one, or replaces that one. Only a",
+    "    successor writes to the other's archive and stores.",
+    "PRUNE",
+    "    Deletes all points that are older than archive-keep now, without the usual delay.",
+};
 
 constexpr CommandSpec kArchiveSubcommands[] = {
     {.name = "archive|as",
@@ -116,13 +112,7 @@ constexpr CommandSpec kArchiveSubcommands[] = {
      .summary = "Makes this server a copy of the archive's owner, or its successor.",
      .syntax = "role{COPY | SUCCESSOR}",
      .tips = "request_policy:all_shards response_policy:all_succeeded"},
-    {.name = "archive|help",
-     .run = cmd_archive_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "7.2.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of ARCHIVE."},
+    help_row<kArchiveHelp>("archive|help", "Explains the subcommands of ARCHIVE.", "7.2.0"),
     {.name = "archive|prune",
      .run = cmd_archive_prune,
      .arity = 2,

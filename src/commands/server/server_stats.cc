@@ -8,6 +8,7 @@
 #include <bitset>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/own_program.h"
 #include "base/text.h"
@@ -24,7 +25,9 @@
 #include "script/script_running.h"
 #include "server_state/archive.h"
 #include "server_state/cluster.h"
+#include "server_state/compression.h"
 #include "server_state/hot_keys/tracker.h"
+#include "server_state/memory_curves.h"
 #include "server_state/missing_indexes.h"
 #include "settings/requests.h"
 #include "shard/shard_sum.h"
@@ -51,7 +54,7 @@ void gather_process(const Server& server, ServerStats& stats) {
   stats.config_file = server.config_source.path;
   if (keeps_settings(server)) {
     const SettingsVersion version = server.settings.keeper->ledger().version();
-    stats.settings_version = to_text(version.epoch) + "." + to_text(version.serial);
+    stats.settings_version = formatted("{}.{}", version.epoch, version.serial);
   }
   if (server.settings.keeper != nullptr) stats.settings_digests = server.settings.keeper->digests();
   stats.settings_kept = server.settings.kept.load();
@@ -261,9 +264,23 @@ void gather_defrag(const Server& server, ServerStats& stats) {
   }
 }
 
+// Bytes that a shard publishes while the sums are read would count twice, or not at all. So the
+// sums are read again if the budget has moved much meanwhile.
+std::pair<Sums::Sizes, size_t> sizes_and_published_bytes(const Server& server) {
+  constexpr int kAttemptsMax = 4;
+  constexpr size_t kToleratedBytes = 64 << 10;
+  for (int attempt = 1;; attempt++) {
+    const size_t before = server.budget.used();
+    const Sums::Sizes sizes = server.sums.sizes();
+    const size_t after = server.budget.used();
+    const size_t moved = std::max(before, after) - std::min(before, after);
+    if (moved <= kToleratedBytes || attempt == kAttemptsMax) return {sizes, after};
+  }
+}
+
 void gather_sizes(const Server& server, ServerStats& stats) {
-  const Sums::Sizes sizes = server.sums.sizes();
-  stats.keyspace_bytes = server.budget.used() + sizes.unpublished_bytes;
+  const auto [sizes, published_bytes] = sizes_and_published_bytes(server);
+  stats.keyspace_bytes = published_bytes + sizes.unpublished_bytes;
   stats.entry_bytes = sizes.entry_bytes;
   stats.pool_used = sizes.pool_used;
   stats.pool_committed = sizes.pool_committed;

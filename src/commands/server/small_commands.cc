@@ -15,10 +15,7 @@ namespace {
 
 void cmd_module_list(Context& cx, Args) { reply_modules(cx.reply); }
 
-void cmd_module_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {"LIST", "    The modules that are built in."};
-  reply_help(cx, kLines);
-}
+constexpr Bytes kModuleHelp[] = {"LIST", "    The modules that are built in."};
 
 // -- LOLWUT: cobnuts, which are hazelnuts, lying in rows
 
@@ -63,16 +60,8 @@ void cmd_lolwut(Context& cx, Args args) {
                     "txt");
 }
 
-constexpr uint64_t kHelp = kLoading | kStale;
-
 constexpr CommandSpec kModuleTable[] = {
-    {.name = "module|help",
-     .run = cmd_module_help,
-     .arity = 2,
-     .flags = kHelp,
-     .since = "5.0.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of MODULE."},
+    help_row<kModuleHelp>("module|help", "Explains the subcommands of MODULE.", "5.0.0"),
     {.name = "module|list",
      .run = cmd_module_list,
      .arity = 2,

@@ -170,23 +170,19 @@ struct CardOptions {
 
 // Parses "numkeys key ... [APPROX] [LIMIT limit]". Returns nothing if it has replied an error.
 std::optional<CardOptions> parse_card_options(Context& cx, Args args, bool may_approximate) {
-  const auto refuse = [&](Bytes error) {
-    cx.reply.error(error);
-    return std::nullopt;
-  };
   const std::optional<int64_t> keys = parse_int(args[1]);
-  if (!keys || *keys < 1) return refuse(err::kNumkeysNotPositive);
-  if (static_cast<size_t>(*keys) > args.size() - 2) return refuse(err::kNumkeysTooMany);
+  if (!keys || *keys < 1) return nothing(cx, err::kNumkeysNotPositive);
+  if (static_cast<size_t>(*keys) > args.size() - 2) return nothing(cx, err::kNumkeysTooMany);
   CardOptions options;
   for (size_t i = 2 + static_cast<size_t>(*keys); i < args.size(); i++) {
     if (may_approximate && equal_ignore_case(args[i], "approx")) {
       options.approximates = true;
     } else if (i + 1 < args.size() && equal_ignore_case(args[i], "limit")) {
       const std::optional<int64_t> limit = parse_int(args[++i]);
-      if (!limit || *limit < 0) return refuse(err::kLimitNegative);
+      if (!limit || *limit < 0) return nothing(cx, err::kLimitNegative);
       options.limit = *limit == 0 ? SIZE_MAX : static_cast<size_t>(*limit);
     } else {
-      return refuse(err::kSyntax);
+      return nothing(cx, err::kSyntax);
     }
   }
   ASSERT_EQ(args.key_count(), static_cast<size_t>(*keys));  // the router counts alike

@@ -65,10 +65,7 @@ std::optional<bool> add_moved(Context& cx, const Key& to, Bytes member) {
   }
   SetEdit set = set_edit(cx, to, found);
   const SetEdit::Add done = set.add(member);
-  if (done == SetEdit::Add::kNoMemory) {
-    cx.reply.error(err::kOutOfMemory);
-    return std::nullopt;
-  }
+  if (done == SetEdit::Add::kNoMemory) return nothing(cx, err::kOutOfMemory);
   if (done == SetEdit::Add::kPresent) return false;
   static_cast<void>(set.committed(Event::kNone));
   return true;

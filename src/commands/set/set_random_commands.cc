@@ -65,9 +65,8 @@ void cmd_spop(Context& cx, Args args) {
   if (args.size() > 3) return cx.reply.error(err::kSyntax);
   const Key key = args.key();
   if (args.size() == 2) return pop_one(cx, key);
-  const std::optional<int64_t> count = integer_argument(cx, args[2], err::kNotPositive);
+  const std::optional<int64_t> count = bounded_argument(cx, args[2], err::kNotPositive, 0);
   if (!count) return;
-  if (*count < 0) return cx.reply.error(err::kNotPositive);
   const Found found = cx.keys.edit(key);
   if (!type_or_absent(cx, found, Type::kSet)) return;
   if (!found || *count == 0) return cx.reply.set(0);

@@ -136,22 +136,19 @@ void cmd_xgroup_delconsumer(Context& cx, Args args) {
   cx.reply.integer(static_cast<int64_t>(pending));
 }
 
-void cmd_xgroup_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <entries-read>]",
-      "    Makes a group that reads on behind an id, or behind the last entry; with",
-      "    MKSTREAM the stream too. ENTRIESREAD: how many entries it has read.",
-      "CREATECONSUMER <key> <group> <consumer>",
-      "    Makes a consumer of a group.",
-      "DELCONSUMER <key> <group> <consumer>",
-      "    Removes a consumer with its pending entries.",
-      "DESTROY <key> <group>",
-      "    Removes a group.",
-      "SETID <key> <group> <id|$> [ENTRIESREAD <entries-read>]",
-      "    Lets a group read on behind another id.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kXgroupHelp[] = {
+    "CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <entries-read>]",
+    "    Makes a group that reads on behind an id, or behind the last entry; with",
+    "    MKSTREAM the stream too. ENTRIESREAD: how many entries it has read.",
+    "CREATECONSUMER <key> <group> <consumer>",
+    "    Makes a consumer of a group.",
+    "DELCONSUMER <key> <group> <consumer>",
+    "    Removes a consumer with its pending entries.",
+    "DESTROY <key> <group>",
+    "    Removes a group.",
+    "SETID <key> <group> <id|$> [ENTRIESREAD <entries-read>]",
+    "    Lets a group read on behind another id.",
+};
 
 // -- XACK
 
@@ -316,13 +313,7 @@ constexpr CommandSpec kGroupTable[] = {
      .complexity = "O(N) where N is the number of its pending entries",
      .summary = "Removes a consumer group.",
      .syntax = "key group"},
-    {.name = "xgroup|help",
-     .run = cmd_xgroup_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "5.0.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of XGROUP."},
+    help_row<kXgroupHelp>("xgroup|help", "Explains the subcommands of XGROUP.", "5.0.0"),
     {.name = "xgroup|setid",
      .run = cmd_xgroup_setid,
      .arity = -5,

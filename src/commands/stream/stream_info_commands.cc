@@ -11,17 +11,9 @@
 namespace cobnut {
 namespace {
 
-void name_number(Context& cx, Bytes name, size_t number) {
-  cx.reply.bulk(name);
-  cx.reply.integer(static_cast<int64_t>(number));
-}
 void name_id(Context& cx, Bytes name, StreamId id) {
   cx.reply.bulk(name);
   reply_stream_id(cx, id);
-}
-void name_text(Context& cx, Bytes name, Bytes text) {
-  cx.reply.bulk(name);
-  cx.reply.bulk(text);
 }
 void name_optional(Context& cx, Bytes name, std::optional<int64_t> number) {
   cx.reply.bulk(name);
@@ -48,10 +40,10 @@ size_t shown(size_t pending, size_t limit) {
 void reply_consumer_full(Context& cx, const ConsumerGroup& group, const Consumer& consumer,
                          size_t limit) {
   cx.reply.map(5);
-  name_text(cx, "name", consumer.name());
+  reply_pair(cx.reply, "name", consumer.name());
   name_optional(cx, "seen-time", consumer.seen_ms);
   name_optional(cx, "active-time", consumer.active_ms);
-  name_number(cx, "pel-count", consumer.pending().size());
+  reply_pair(cx.reply, "pel-count", consumer.pending().size());
   cx.reply.bulk("pending");
   size_t left = shown(consumer.pending().size(), limit);
   cx.reply.array(left);
@@ -67,12 +59,12 @@ void reply_consumer_full(Context& cx, const ConsumerGroup& group, const Consumer
 void reply_group_full(Context& cx, const StreamValue& stream, const ConsumerGroup& group,
                       size_t limit, bool is_extended) {
   cx.reply.map(is_extended ? 8 : 7);
-  name_text(cx, "name", group.name());
+  reply_pair(cx.reply, "name", group.name());
   name_id(cx, "last-delivered-id", group.last_id);
   name_optional(cx, "entries-read", entries_read(group));
   name_optional(cx, "lag", stream.lag(group));
-  name_number(cx, "pel-count", group.pending().size());
-  if (is_extended) name_number(cx, "nacked-count", group.released().size());
+  reply_pair(cx.reply, "pel-count", group.pending().size());
+  if (is_extended) reply_pair(cx.reply, "nacked-count", group.released().size());
   cx.reply.bulk("pending");
   size_t left = shown(group.pending().size(), limit);
   cx.reply.array(left);
@@ -97,21 +89,21 @@ void reply_producer_info(Context& cx, const StreamValue& stream) {
   const Producers::Counts tracked = producers.tracked(cx.keys.now_ms());
   name_optional(cx, "idmp-duration", limits.seconds);
   name_optional(cx, "idmp-maxsize", limits.iids);
-  name_number(cx, "pids-tracked", tracked.producers);
-  name_number(cx, "iids-tracked", tracked.iids);
-  name_number(cx, "iids-added", producers.added);
-  name_number(cx, "iids-duplicates", producers.duplicates);
+  reply_pair(cx.reply, "pids-tracked", tracked.producers);
+  reply_pair(cx.reply, "iids-tracked", tracked.iids);
+  reply_pair(cx.reply, "iids-added", producers.added);
+  reply_pair(cx.reply, "iids-duplicates", producers.duplicates);
 }
 
 // Begins the map, to which the caller adds `more` fields.
 void reply_stream_info(Context& cx, const StreamValue& stream, bool is_extended, size_t more) {
   cx.reply.map((is_extended ? 13 : 7) + more);
-  name_number(cx, "length", stream.length());
-  name_number(cx, "radix-tree-keys", stream.blocks());
-  name_number(cx, "radix-tree-nodes", stream.index_nodes());
+  reply_pair(cx.reply, "length", stream.length());
+  reply_pair(cx.reply, "radix-tree-keys", stream.blocks());
+  reply_pair(cx.reply, "radix-tree-nodes", stream.index_nodes());
   name_id(cx, "last-generated-id", stream.last_id());
   name_id(cx, "max-deleted-entry-id", stream.max_deleted_id());
-  name_number(cx, "entries-added", stream.entries_added());
+  reply_pair(cx.reply, "entries-added", stream.entries_added());
   name_id(cx, "recorded-first-entry-id", stream.first_id());
   if (is_extended) reply_producer_info(cx, stream);
 }
@@ -140,7 +132,7 @@ void cmd_xinfo_stream(Context& cx, Args args) {
   if (!find_known(cx, args, &stream)) return;
   if (args.size() == 3) {
     reply_stream_info(cx, *stream, stream->is_extended(), 3);
-    name_number(cx, "groups", stream->groups().size());
+    reply_pair(cx.reply, "groups", stream->groups().size());
     reply_edge(cx, "first-entry", *stream, false);
     return reply_edge(cx, "last-entry", *stream, true);
   }
@@ -166,9 +158,9 @@ void cmd_xinfo_groups(Context& cx, Args args) {
   for (auto at = stream->groups().first(); at; at.next()) {
     const ConsumerGroup& group = **at;
     cx.reply.map(6);
-    name_text(cx, "name", group.name());
-    name_number(cx, "consumers", group.consumers().size());
-    name_number(cx, "pending", group.pending().size());
+    reply_pair(cx.reply, "name", group.name());
+    reply_pair(cx.reply, "consumers", group.consumers().size());
+    reply_pair(cx.reply, "pending", group.pending().size());
     name_id(cx, "last-delivered-id", group.last_id);
     name_optional(cx, "entries-read", entries_read(group));
     name_optional(cx, "lag", stream->lag(group));
@@ -184,10 +176,9 @@ void cmd_xinfo_consumers(Context& cx, Args args) {
   for (auto at = group->consumers().first(); at; at.next()) {
     const Consumer& consumer = **at;
     cx.reply.map(4);
-    name_text(cx, "name", consumer.name());
-    name_number(cx, "pending", consumer.pending().size());
-    cx.reply.bulk("idle");
-    cx.reply.integer(std::max<int64_t>(cx.keys.now_ms() - consumer.seen_ms, 0));
+    reply_pair(cx.reply, "name", consumer.name());
+    reply_pair(cx.reply, "pending", consumer.pending().size());
+    reply_pair(cx.reply, "idle", std::max<int64_t>(cx.keys.now_ms() - consumer.seen_ms, 0));
     cx.reply.bulk("inactive");
     cx.reply.integer(consumer.active_ms == Consumer::kNever
                          ? Consumer::kNever
@@ -195,18 +186,15 @@ void cmd_xinfo_consumers(Context& cx, Args args) {
   }
 }
 
-void cmd_xinfo_help(Context& cx, Args) {
-  constexpr Bytes kLines[] = {
-      "CONSUMERS <key> <group>",
-      "    The consumers of a group.",
-      "GROUPS <key>",
-      "    The groups of a stream.",
-      "STREAM <key> [FULL [COUNT <count>]]",
-      "    A stream; with FULL its groups and consumers too, and the first entries and",
-      "    pending entries of each.",
-  };
-  reply_help(cx, kLines);
-}
+constexpr Bytes kXinfoHelp[] = {
+    "CONSUMERS <key> <group>",
+    "    The consumers of a group.",
+    "GROUPS <key>",
+    "    The groups of a stream.",
+    "STREAM <key> [FULL [COUNT <count>]]",
+    "    A stream; with FULL its groups and consumers too, and the first entries and",
+    "    pending entries of each.",
+};
 
 constexpr CommandSpec kInfoTable[] = {
     {.name = "xinfo|consumers",
@@ -229,13 +217,7 @@ constexpr CommandSpec kInfoTable[] = {
      .summary = "Lists the consumer groups of a stream.",
      .syntax = "key",
      .history = "7.0.0 entries-read and lag.\n"},
-    {.name = "xinfo|help",
-     .run = cmd_xinfo_help,
-     .arity = 2,
-     .flags = kLoading | kStale,
-     .since = "5.0.0",
-     .complexity = "O(1)",
-     .summary = "Explains the subcommands of XINFO."},
+    help_row<kXinfoHelp>("xinfo|help", "Explains the subcommands of XINFO.", "5.0.0"),
     {.name = "xinfo|stream",
      .run = cmd_xinfo_stream,
      .arity = -3,

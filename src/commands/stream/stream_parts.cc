@@ -42,8 +42,7 @@ std::optional<StreamId> interval_start(Context& cx, Bytes text) {
   if (!open) return any_stream_id_argument(cx, text, 0);
   const std::optional<StreamId> id = stream_id_argument(cx, text.substr(1), 0);
   if (!id || *id != kStreamIdMax) return id ? std::optional(id->next()) : id;
-  cx.reply.error(err::kIntervalStart);
-  return std::nullopt;
+  return nothing(cx, err::kIntervalStart);
 }
 
 std::optional<StreamId> interval_end(Context& cx, Bytes text) {
@@ -51,8 +50,7 @@ std::optional<StreamId> interval_end(Context& cx, Bytes text) {
   if (!open) return any_stream_id_argument(cx, text, UINT64_MAX);
   const std::optional<StreamId> id = stream_id_argument(cx, text.substr(1), UINT64_MAX);
   if (!id || !id->zero()) return id ? std::optional(id->previous()) : id;
-  cx.reply.error(err::kIntervalEnd);
-  return std::nullopt;
+  return nothing(cx, err::kIntervalEnd);
 }
 
 void reply_stream_id(Context& cx, StreamId id) {
@@ -170,9 +168,8 @@ std::optional<DeleteArguments> delete_arguments(Context& cx, std::span<const Byt
   std::span<const Bytes> ids;
   for (size_t i = 0; i < argv.size(); i++) {
     if (equal_ignore_case(argv[i], "ids") && i + 1 < argv.size()) {
-      const std::optional<int64_t> count = integer_argument(cx, argv[++i], err::kNumids);
+      const std::optional<int64_t> count = bounded_argument(cx, argv[++i], err::kNumids, 1);
       if (!count) return std::nullopt;
-      if (*count < 1) return nothing(cx, err::kNumids);
       if (static_cast<uint64_t>(*count) > argv.size() - i - 1)
         return nothing(cx, err::kNumidsMismatch);
       ids = argv.subspan(i + 1, static_cast<size_t>(*count));

@@ -7,20 +7,11 @@
 #include <string>
 #include <vector>
 
+#include "command_api/arguments.h"
 #include "command_api/command.h"
 #include "types/stream/stream.h"
 
 namespace cobnut {
-
-// An error reply, and what a function that failed returns.
-inline bool failed(Context& cx, Bytes error) {
-  cx.reply.error(error);
-  return false;
-}
-inline std::nullopt_t nothing(Context& cx, Bytes error) {
-  cx.reply.error(error);
-  return std::nullopt;
-}
 
 // "ms-seq" or "ms"; "-" and "+" are refused.
 std::optional<StreamId> stream_id_argument(Context& cx, Bytes text, uint64_t missing_seq = 0);

@@ -58,9 +58,8 @@ bool may_wait(std::span<const Bytes> argv) {
 
 // Returns false if it has replied with `error`.
 bool parse_budget(Context& cx, Bytes text, Bytes error, size_t* budget) {
-  const std::optional<int64_t> number = integer_argument(cx, text, error);
+  const std::optional<int64_t> number = bounded_argument(cx, text, error, 1);
   if (!number) return false;
-  if (*number <= 0) return failed(cx, error);
   *budget = static_cast<size_t>(*number);
   return true;
 }

@@ -29,10 +29,7 @@ std::optional<bool> Comparison::holds(Context& cx, Found found) const {
   if (!found) return !wants_equal;
   if (!string_or_absent(cx, found)) return std::nullopt;
   // Redis checks only the length of a digest, and only if the key exists.
-  if (of_digest && operand.size() != kDigestDigits) {
-    cx.reply.error(err::kDigestLength);
-    return std::nullopt;
-  }
+  if (of_digest && operand.size() != kDigestDigits) return nothing(cx, err::kDigestLength);
   TextBuffer buffer;
   const Bytes text = found->text(buffer);
   const bool is_equal =

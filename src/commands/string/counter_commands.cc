@@ -1,6 +1,7 @@
 // Strings that are numbers: INCR and its kin, and INCREX (Redis 8.8).
 #include <cmath>
 #include <limits>
+#include <utility>
 
 #include "base/numbers.h"
 #include "base/text.h"
@@ -109,11 +110,7 @@ bool take_once(std::optional<Bytes>* slot, Bytes arg) {
   return true;
 }
 
-bool take_once(bool* flag) {
-  const bool first = !*flag;
-  *flag = true;
-  return first;
-}
+bool take_once(bool* flag) { return !std::exchange(*flag, true); }
 
 // False: a syntax error. Unlike SET's, an option may not come twice.
 bool parse_increx(std::span<const Bytes> argv, IncrexOptions* out) {
@@ -177,8 +174,7 @@ struct Counting<long double> {
   static std::optional<long double> read(Context& cx, Found found) {
     const std::optional<long double> value = float_of(cx, found);
     if (!value || std::isfinite(*value)) return value;
-    cx.reply.error(err::kFloatValueInfinite);
-    return std::nullopt;
+    return nothing(cx, err::kFloatValueInfinite);
   }
   static long double add(long double value, long double by, bool* overflow) {
     const long double sum = value + by;
@@ -224,15 +220,12 @@ template <typename Number>
 bool read_increx_numbers(Context& cx, const IncrexOptions& parsed, IncrexRequest<Number>* request) {
   request->saturate = parsed.saturate;
   if (!read_increx_number(cx, parsed.by, "Increment", &request->by)) return false;
-  if (!std::isfinite(static_cast<long double>(request->by))) {
-    cx.reply.error(err::kFloatIncrementInfinite);
-    return false;
-  }
+  if (!std::isfinite(static_cast<long double>(request->by)))
+    return failed(cx, err::kFloatIncrementInfinite);
   if (!read_increx_number(cx, parsed.lower, "LBOUND", &request->lower)) return false;
   if (!read_increx_number(cx, parsed.upper, "UBOUND", &request->upper)) return false;
   if (request->lower <= request->upper) return true;
-  cx.reply.error(err::kBoundsCrossed);
-  return false;
+  return failed(cx, err::kBoundsCrossed);
 }
 
 enum class Bounded : uint8_t { kApplied, kRefused, kError };

@@ -79,8 +79,7 @@ bool size_allowed(Context& cx, int64_t offset, size_t bytes) {
   const bool overflow = __builtin_add_overflow(offset, static_cast<int64_t>(bytes), &total);
   if (!overflow && (cx.client.replays || total <= cx.server.options.current().proto_max_bulk_len))
     return true;
-  cx.reply.error(err::kStringTooLong);
-  return false;
+  return failed(cx, err::kStringTooLong);
 }
 
 // The string grown to hold `bytes` at `offset`, with them written there. Its encoding is raw from
@@ -90,10 +89,7 @@ bool write_bytes(Context& cx, const Key& key, Found found, size_t offset, Bytes 
   if (!string_fits_map(cx, key, found, size) || !reserve_for_string(cx, found, size)) return false;
   Keyspace& keyspace = cx.keys.at(key);
   char* data = keyspace.resize_string(cx.keys.db(), key, found, size);
-  if (data == nullptr) {
-    cx.reply.error(err::kOutOfMemory);
-    return false;
-  }
+  if (data == nullptr) return failed(cx, err::kOutOfMemory);
   std::copy(bytes.begin(), bytes.end(), data + offset);
   keyspace.committed(cx.keys.db(), key, event);
   return true;
@@ -191,30 +187,24 @@ bool parse_lcs_options(Context& cx, std::span<const Bytes> argv, LcsOptions* opt
       if (!least) return false;
       options->match_bytes_min = *least;
     } else {
-      cx.reply.error(err::kSyntax);
-      return false;
+      return failed(cx, err::kSyntax);
     }
   }
   if (!options->indexes || !options->length) return true;
-  cx.reply.error(err::kLcsLengthAndIndexes);
-  return false;
+  return failed(cx, err::kLcsLengthAndIndexes);
 }
 
 // Redis keeps a table of 4 bytes a cell and refuses one above proto-max-bulk-len. Our table is
 // smaller, the limit on the time that one command may take is the same.
 bool lcs_size_allowed(Context& cx, Bytes a, Bytes b) {
-  if (a.size() >= UINT32_MAX - 1 || b.size() >= UINT32_MAX - 1) {
-    cx.reply.error(err::kLcsTooLong);
-    return false;
-  }
+  if (a.size() >= UINT32_MAX - 1 || b.size() >= UINT32_MAX - 1) return failed(cx, err::kLcsTooLong);
   size_t table_bytes = 0;
   const bool overflow =
       __builtin_mul_overflow((a.size() + 1) * sizeof(uint32_t), b.size() + 1, &table_bytes);
   if (!overflow &&
       table_bytes <= static_cast<size_t>(cx.server.options.current().proto_max_bulk_len))
     return true;
-  cx.reply.error(err::kLcsMemory);
-  return false;
+  return failed(cx, err::kLcsMemory);
 }
 
 void reply_lcs_indexes(Context& cx, const Lcs& lcs, const LcsOptions& options) {
@@ -236,8 +226,7 @@ void reply_lcs_indexes(Context& cx, const Lcs& lcs, const LcsOptions& options) {
     cx.reply.integer(range.b_last);
     if (options.match_lengths) cx.reply.integer(range.length());
   }
-  cx.reply.bulk("len");
-  cx.reply.integer(lcs.length);
+  reply_pair(cx.reply, "len", lcs.length);
 }
 
 void cmd_lcs(Context& cx, Args args) {

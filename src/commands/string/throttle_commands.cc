@@ -45,21 +45,17 @@ ThrottleOutcome take_tokens(const ThrottleRequest& request, int64_t refill_ns) {
 // Returns nothing after an error reply. ENSURES: now_ns + limit * token_ns fits into int64_t.
 std::optional<ThrottleRequest> parse_throttle(Context& cx, std::span<const Bytes> argv,
                                               int64_t now_ns) {
-  const auto refuse = [&](Bytes error) {
-    cx.reply.error(error);
-    return std::nullopt;
-  };
   int64_t numbers[] = {0, 0, 0, 1};  // the quantity is optional
-  if (argv.size() > std::size(numbers)) return refuse(err::kSyntax);
+  if (argv.size() > std::size(numbers)) return nothing(cx, err::kSyntax);
   for (size_t i = 0; i < argv.size(); i++) {
     numbers[i] = parse_int(argv[i]).value_or(-1);
-    if (numbers[i] < 0) return refuse(err::kNotInteger);
+    if (numbers[i] < 0) return nothing(cx, err::kNotInteger);
   }
   const auto [max_burst, count, period_seconds, quantity] = numbers;
   __extension__ using Wide = __int128;
   const Wide token_ns = count == 0 ? 0 : Wide{period_seconds} * kNsPerSecond / count;
-  if (token_ns == 0) return refuse(err::kThrottleRate);
-  if (max_burst >= (INT64_MAX - now_ns) / token_ns) return refuse(err::kThrottleRefill);
+  if (token_ns == 0) return nothing(cx, err::kThrottleRate);
+  if (max_burst >= (INT64_MAX - now_ns) / token_ns) return nothing(cx, err::kThrottleRefill);
   return ThrottleRequest{
       .limit = max_burst + 1, .token_ns = static_cast<int64_t>(token_ns), .quantity = quantity};
 }

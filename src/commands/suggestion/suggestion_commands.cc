@@ -47,10 +47,7 @@ struct SugaddRequest {
 // Returns nothing if it has replied an error.
 std::optional<SugaddRequest> sugadd_request(Context& cx, Args args) {
   const std::optional<double> score = parse_double(args[3]);
-  if (!score) {
-    cx.reply.error(err::kSuggestionScore);
-    return std::nullopt;
-  }
+  if (!score) return nothing(cx, err::kSuggestionScore);
   SugaddRequest request{.text = args[2], .score = static_cast<float>(*score)};
   for (size_t i = 4; i < args.size(); i++) {
     if (equal_ignore_case(args[i], "incr")) {
@@ -59,8 +56,7 @@ std::optional<SugaddRequest> sugadd_request(Context& cx, Args args) {
       reply_unknown_suggestion_option(cx, args[i]);
       return std::nullopt;
     } else if (++i == args.size()) {
-      cx.reply.error(err::kSyntax);
-      return std::nullopt;
+      return nothing(cx, err::kSyntax);
     } else {
       request.payload = args[i];
     }
@@ -72,8 +68,6 @@ std::optional<SugaddRequest> sugadd_request(Context& cx, Args args) {
 }
 
 void sugadd_first(Context& cx, const Key& key, const SugaddRequest& request) {
-  const Bytes refusal = cx.server.features.try_note(kFeatures.of_type(Type::kSuggestions));
-  if (!refusal.empty()) return cx.reply.error(refusal);
   CollectionHeap& heap = cx.keys.at(key).heap();
   auto* const dictionary = new Dictionary(heap);
   dictionary->set(request.text, request.score, request.payload.value_or(""));
@@ -130,10 +124,7 @@ std::optional<SuggetOptions> sugget_options(Context& cx, Args args) {
       options.with_payloads = true;
     } else if (equal_ignore_case(args[i], "max")) {
       const int64_t max = ++i < args.size() ? parse_int(args[i]).value_or(0) : 0;
-      if (max < 1) {
-        cx.reply.error(err::kSuggestionMax);
-        return std::nullopt;
-      }
+      if (max < 1) return nothing(cx, err::kSuggestionMax);
       options.max = static_cast<size_t>(max);
     } else {
       reply_unknown_suggestion_option(cx, args[i]);

@@ -17,6 +17,7 @@
 #include "memory/large.h"
 #include "persist/outbox_data.h"
 #include "search_service/install.h"
+#include "server_state/compression.h"
 
 namespace cobnut::testing {
 

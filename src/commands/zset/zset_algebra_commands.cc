@@ -81,10 +81,7 @@ bool parse_inputs(Context& cx, Args args, size_t at, AlgebraOptions* parsed) {
                           cx.spec.name.data());
     return false;
   }
-  if (static_cast<uint64_t>(*count) > args.size() - (at + 1)) {
-    cx.reply.error(err::kSyntax);
-    return false;
-  }
+  if (static_cast<uint64_t>(*count) > args.size() - (at + 1)) return failed(cx, err::kSyntax);
   parsed->inputs_at = at + 1;
   parsed->inputs = static_cast<size_t>(*count);
   return true;
@@ -97,10 +94,8 @@ bool open_inputs(Context& cx, Args args, const AlgebraOptions& parsed,
   for (size_t i = 0; i < parsed.inputs; i++) {
     const Bytes name = args[parsed.inputs_at + i];
     const Found found = cx.keys.find(Key(name));
-    if (found && found->type() != Type::kZset && found->type() != Type::kSet) {
-      cx.reply.error(err::kWrongType);
-      return false;
-    }
+    if (found && found->type() != Type::kZset && found->type() != Type::kSet)
+      return failed(cx, err::kWrongType);
     inputs->emplace_back(cx, name, found);
   }
   return true;
@@ -110,10 +105,7 @@ bool parse_weights(Context& cx, std::span<const Bytes> texts, AlgebraOptions* pa
   parsed->weights.clear();
   for (const Bytes text : texts) {
     const auto weight = parse_double(text);
-    if (!weight) {
-      cx.reply.error(err::kWeightNotFloat);
-      return false;
-    }
+    if (!weight) return failed(cx, err::kWeightNotFloat);
     parsed->weights.push_back(*weight);
   }
   return true;
@@ -136,10 +128,6 @@ bool parse_aggregate(Bytes text, AlgebraOptions* parsed) {
 // The arguments after the keys. False: an error is replied.
 bool parse_options(Context& cx, std::span<const Bytes> options, Operation operation, Form form,
                    AlgebraOptions* parsed) {
-  const auto refuse = [&](Bytes error) {
-    cx.reply.error(error);
-    return false;
-  };
   const bool weighs = operation != Operation::kDifference && form != Form::kCounted;
   for (size_t i = 0; i < options.size(); ++i) {
     const Bytes arg = options[i];
@@ -148,15 +136,15 @@ bool parse_options(Context& cx, std::span<const Bytes> options, Operation operat
       if (!parse_weights(cx, options.subspan(i + 1, parsed->inputs), parsed)) return false;
       i += parsed->inputs;
     } else if (weighs && behind >= 1 && equal_ignore_case(arg, "aggregate")) {
-      if (!parse_aggregate(options[++i], parsed)) return refuse(err::kSyntax);
+      if (!parse_aggregate(options[++i], parsed)) return failed(cx, err::kSyntax);
     } else if (form == Form::kReplied && equal_ignore_case(arg, "withscores")) {
       parsed->with_scores = true;
     } else if (form == Form::kCounted && behind >= 1 && equal_ignore_case(arg, "limit")) {
       const auto limit = parse_int(options[++i]);
-      if (!limit || *limit < 0) return refuse(err::kLimitNegative);
+      if (!limit || *limit < 0) return failed(cx, err::kLimitNegative);
       parsed->limit = *limit;
     } else {
-      return refuse(err::kSyntax);
+      return failed(cx, err::kSyntax);
     }
   }
   return true;
@@ -291,26 +279,9 @@ void run(Context& cx, Args args, size_t at, Operation operation, Form form, Even
   reply_result(cx, result, parsed.with_scores);
 }
 
-void cmd_zunion(Context& cx, Args args) {
-  run(cx, args, 1, Operation::kUnion, Form::kReplied, Event::kNone);
-}
-void cmd_zinter(Context& cx, Args args) {
-  run(cx, args, 1, Operation::kIntersection, Form::kReplied, Event::kNone);
-}
-void cmd_zdiff(Context& cx, Args args) {
-  run(cx, args, 1, Operation::kDifference, Form::kReplied, Event::kNone);
-}
-void cmd_zintercard(Context& cx, Args args) {
-  run(cx, args, 1, Operation::kIntersection, Form::kCounted, Event::kNone);
-}
-void cmd_zunionstore(Context& cx, Args args) {
-  run(cx, args, 2, Operation::kUnion, Form::kStored, Event::kZunionstore);
-}
-void cmd_zinterstore(Context& cx, Args args) {
-  run(cx, args, 2, Operation::kIntersection, Form::kStored, Event::kZinterstore);
-}
-void cmd_zdiffstore(Context& cx, Args args) {
-  run(cx, args, 2, Operation::kDifference, Form::kStored, Event::kZdiffstore);
+template <Operation kOperation, Form kForm, Event kEvent = Event::kNone>
+void cmd_combine(Context& cx, Args args) {
+  run(cx, args, kForm == Form::kStored ? 2 : 1, kOperation, kForm, kEvent);
 }
 
 constexpr KeyUse kStoreKeys[] = {{{1, 1, 1}, "OW update"},
@@ -326,7 +297,7 @@ constexpr std::string_view kDiffCost =
 
 constexpr CommandSpec kZsetAlgebraRows[] = {
     {.name = "zdiff",
-     .run = cmd_zdiff,
+     .run = cmd_combine<Operation::kDifference, Form::kReplied>,
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
@@ -336,7 +307,7 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .summary = "Returns what is in the first sorted set and in none of the others.",
      .syntax = "numkeys key... [WITHSCORES]"},
     {.name = "zdiffstore",
-     .run = cmd_zdiffstore,
+     .run = cmd_combine<Operation::kDifference, Form::kStored, Event::kZdiffstore>,
      .arity = -4,
      .flags = kWrite | kDenyOom | kMovableKeys,
      .keys = {1, 1, 1},
@@ -347,7 +318,7 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .summary = "Stores what is in the first sorted set and in none of the others.",
      .syntax = "destination:key numkeys key#1..."},
     {.name = "zinter",
-     .run = cmd_zinter,
+     .run = cmd_combine<Operation::kIntersection, Form::kReplied>,
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
@@ -358,7 +329,7 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .syntax = "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate{SUM | MIN | MAX}] "
                "[WITHSCORES]"},
     {.name = "zintercard",
-     .run = cmd_zintercard,
+     .run = cmd_combine<Operation::kIntersection, Form::kCounted>,
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
@@ -368,7 +339,7 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .summary = "Counts what is in all of the sorted sets.",
      .syntax = "numkeys key... [LIMIT limit:integer]"},
     {.name = "zinterstore",
-     .run = cmd_zinterstore,
+     .run = cmd_combine<Operation::kIntersection, Form::kStored, Event::kZinterstore>,
      .arity = -4,
      .flags = kWrite | kDenyOom | kMovableKeys,
      .keys = {1, 1, 1},
@@ -380,7 +351,7 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .syntax = "destination:key numkeys key#1... [WEIGHTS weight:integer...] [AGGREGATE "
                "aggregate{SUM | MIN | MAX}]"},
     {.name = "zunion",
-     .run = cmd_zunion,
+     .run = cmd_combine<Operation::kUnion, Form::kReplied>,
      .arity = -3,
      .flags = kReadonly | kMovableKeys,
      .keys = {.first = 2, .last = -1, .step = 1, .count_at = 1},
@@ -391,7 +362,7 @@ constexpr CommandSpec kZsetAlgebraRows[] = {
      .syntax = "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate{SUM | MIN | MAX}] "
                "[WITHSCORES]"},
     {.name = "zunionstore",
-     .run = cmd_zunionstore,
+     .run = cmd_combine<Operation::kUnion, Form::kStored, Event::kZunionstore>,
      .arity = -4,
      .flags = kWrite | kDenyOom | kMovableKeys,
      .keys = {1, 1, 1},

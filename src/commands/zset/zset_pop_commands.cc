@@ -46,26 +46,22 @@ void reply_and_erase(Context& cx, Zset& zset, ZsetEnd end, const Zset::Slice& sl
 }
 
 std::optional<ZsetMultiPop> parse_zset_multi_pop(Context& cx, Args args, size_t first) {
-  const auto refuse = [&](Bytes error) {
-    cx.reply.error(error);
-    return std::nullopt;
-  };
   const auto keys = parse_int(args[first]);
-  if (!keys || *keys <= 0) return refuse(err::kNumkeysNotPositive);
+  if (!keys || *keys <= 0) return nothing(cx, err::kNumkeysNotPositive);
   ZsetMultiPop parsed{.keys = static_cast<size_t>(*keys)};
   if (parsed.keys >= args.size() || first + parsed.keys + 1 >= args.size())
-    return refuse(err::kSyntax);
+    return nothing(cx, err::kSyntax);
   size_t at = first + parsed.keys + 1;
   if (equal_ignore_case(args[at], "max"))
     parsed.end = ZsetEnd::kHigh;
   else if (!equal_ignore_case(args[at], "min"))
-    return refuse(err::kSyntax);
+    return nothing(cx, err::kSyntax);
   bool counted = false;
   for (at++; at < args.size(); at += 2) {
     if (counted || !equal_ignore_case(args[at], "count") || at + 1 == args.size())
-      return refuse(err::kSyntax);
+      return nothing(cx, err::kSyntax);
     const auto count = parse_int(args[at + 1]);
-    if (!count || *count <= 0) return refuse(err::kCountPositive);
+    if (!count || *count <= 0) return nothing(cx, err::kCountPositive);
     parsed.count = static_cast<size_t>(*count);
     counted = true;
   }
@@ -74,22 +70,13 @@ std::optional<ZsetMultiPop> parse_zset_multi_pop(Context& cx, Args args, size_t 
 
 namespace {
 
-// Not negative; nothing: an error is replied.
-std::optional<size_t> count_argument(Context& cx, Bytes text) {
-  const auto count = integer_argument(cx, text, err::kNotPositive);
-  if (!count) return std::nullopt;
-  if (*count >= 0) return static_cast<size_t>(*count);
-  cx.reply.error(err::kNotPositive);
-  return std::nullopt;
-}
-
 void zpop(Context& cx, Args args, ZsetEnd end) {
   if (args.size() > 3) return cx.reply.error(err::kSyntax);
   size_t count = 1;
   if (args.size() == 3) {
-    const auto asked = count_argument(cx, args[2]);
+    const auto asked = bounded_argument(cx, args[2], err::kNotPositive, 0);
     if (!asked) return;
-    count = *asked;
+    count = static_cast<size_t>(*asked);
   }
   const Key key = args.key();
   auto zset = zset_to_edit(cx, key);

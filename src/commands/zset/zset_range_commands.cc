@@ -97,8 +97,7 @@ bool parse_range(Context& cx, By by, Bytes min, Bytes max, Range* range) {
       range->score_max = *high;
       return true;
     }
-    cx.reply.error(err::kScoreRange);
-    return false;
+    return failed(cx, err::kScoreRange);
   }
   const auto low = parse_lex_bound(min);
   const auto high = parse_lex_bound(max);
@@ -107,8 +106,7 @@ bool parse_range(Context& cx, By by, Bytes min, Bytes max, Range* range) {
     range->lex_max = *high;
     return true;
   }
-  cx.reply.error(err::kLexRange);
-  return false;
+  return failed(cx, err::kLexRange);
 }
 
 // Ranks first..last, from the end when negative, clipped to the set; `reverse`: counted from the
@@ -166,20 +164,13 @@ bool parse_range_options(Context& cx, std::span<const Bytes> argv, bool store,
     } else if (!options->by && equal_ignore_case(arg, "byscore")) {
       options->by = By::kScore;
     } else {
-      cx.reply.error(err::kSyntax);
-      return false;
+      return failed(cx, err::kSyntax);
     }
   }
   if (!options->by) options->by = By::kRank;
   if (!options->reverse) options->reverse = false;
-  if (options->limit != -1 && *options->by == By::kRank) {
-    cx.reply.error(err::kLimitByRank);
-    return false;
-  }
-  if (options->with_scores && *options->by == By::kLex) {
-    cx.reply.error(err::kScoresByLex);
-    return false;
-  }
+  if (options->limit != -1 && *options->by == By::kRank) return failed(cx, err::kLimitByRank);
+  if (options->with_scores && *options->by == By::kLex) return failed(cx, err::kScoresByLex);
   return true;
 }
 
@@ -215,20 +206,14 @@ void reply_range(Context& cx, Args args, RangeOptions options) {
 }
 
 void cmd_zrange(Context& cx, Args args) { reply_range(cx, args, {}); }
-void cmd_zrangebyscore(Context& cx, Args args) {
-  reply_range(cx, args, {.by = By::kScore, .reverse = false});
+template <By kBy>
+void cmd_zrangeby(Context& cx, Args args) {
+  reply_range(cx, args, {.by = kBy, .reverse = false});
 }
-void cmd_zrangebylex(Context& cx, Args args) {
-  reply_range(cx, args, {.by = By::kLex, .reverse = false});
-}
-void cmd_zrevrange(Context& cx, Args args) {
-  reply_range(cx, args, {.by = By::kRank, .reverse = true});
-}
-void cmd_zrevrangebyscore(Context& cx, Args args) {
-  reply_range(cx, args, {.by = By::kScore, .reverse = true});
-}
-void cmd_zrevrangebylex(Context& cx, Args args) {
-  reply_range(cx, args, {.by = By::kLex, .reverse = true});
+
+template <By kBy>
+void cmd_zrevrangeby(Context& cx, Args args) {
+  reply_range(cx, args, {.by = kBy, .reverse = true});
 }
 
 void cmd_zrangestore(Context& cx, Args args) {
@@ -283,14 +268,9 @@ void remove_range(Context& cx, Args args, By by, Event event) {
   cx.reply.integer(static_cast<int64_t>(removed));
 }
 
-void cmd_zremrangebyrank(Context& cx, Args args) {
-  remove_range(cx, args, By::kRank, Event::kZremrangebyrank);
-}
-void cmd_zremrangebyscore(Context& cx, Args args) {
-  remove_range(cx, args, By::kScore, Event::kZremrangebyscore);
-}
-void cmd_zremrangebylex(Context& cx, Args args) {
-  remove_range(cx, args, By::kLex, Event::kZremrangebylex);
+template <By kBy, Event kEvent>
+void cmd_zremrangeby(Context& cx, Args args) {
+  remove_range(cx, args, kBy, kEvent);
 }
 
 constexpr KeyUse kRangeStoreKeys[] = {{{1, 1, 1}, "OW update"}, {{2, 2, 1}, "RO access"}};
@@ -332,7 +312,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
                "limit@6.2.0{offset count}] [WITHSCORES]",
      .history = "6.2.0 REV, BYSCORE, BYLEX and LIMIT.\n"},
     {.name = "zrangebylex",
-     .run = cmd_zrangebylex,
+     .run = cmd_zrangeby<By::kLex>,
      .arity = -4,
      .flags = kReadonly | kShares,
      .key_flags = "RO access",
@@ -343,7 +323,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `BYLEX` argument"},
     {.name = "zrangebyscore",
-     .run = cmd_zrangebyscore,
+     .run = cmd_zrangeby<By::kScore>,
      .arity = -4,
      .flags = kReadonly | kShares,
      .key_flags = "RO access",
@@ -367,7 +347,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .syntax =
          "dst:key src:key#1 min max [sortby{BYSCORE | BYLEX}] [REV] [LIMIT limit{offset count}]"},
     {.name = "zremrangebylex",
-     .run = cmd_zremrangebylex,
+     .run = cmd_zremrangeby<By::kLex, Event::kZremrangebylex>,
      .arity = 4,
      .flags = kWrite,
      .key_flags = "RW delete",
@@ -376,7 +356,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .summary = "Removes the elements within a range of members.",
      .syntax = "key min max"},
     {.name = "zremrangebyrank",
-     .run = cmd_zremrangebyrank,
+     .run = cmd_zremrangeby<By::kRank, Event::kZremrangebyrank>,
      .arity = 4,
      .flags = kWrite,
      .key_flags = "RW delete",
@@ -385,7 +365,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .summary = "Removes the elements within a range of ranks.",
      .syntax = "key start:integer stop:integer"},
     {.name = "zremrangebyscore",
-     .run = cmd_zremrangebyscore,
+     .run = cmd_zremrangeby<By::kScore, Event::kZremrangebyscore>,
      .arity = 4,
      .flags = kWrite,
      .key_flags = "RW delete",
@@ -394,7 +374,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .summary = "Removes the elements within a range of scores.",
      .syntax = "key min:double max:double"},
     {.name = "zrevrange",
-     .run = cmd_zrevrange,
+     .run = cmd_zrevrangeby<By::kRank>,
      .arity = -4,
      .flags = kReadonly | kShares,
      .key_flags = "RO access",
@@ -405,7 +385,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `REV` argument"},
     {.name = "zrevrangebylex",
-     .run = cmd_zrevrangebylex,
+     .run = cmd_zrevrangeby<By::kLex>,
      .arity = -4,
      .flags = kReadonly | kShares,
      .key_flags = "RO access",
@@ -416,7 +396,7 @@ constexpr CommandSpec kZsetRangeRows[] = {
      .deprecated_since = "6.2.0",
      .replaced_by = "`ZRANGE` with the `REV` and `BYLEX` arguments"},
     {.name = "zrevrangebyscore",
-     .run = cmd_zrevrangebyscore,
+     .run = cmd_zrevrangeby<By::kScore>,
      .arity = -4,
      .flags = kReadonly | kShares,
      .key_flags = "RO access",

@@ -16,13 +16,13 @@
 #include "executor/admission/disk_use.h"
 #include "executor/admission/redirects.h"
 #include "executor/admission/request_keys.h"
+#include "executor/admission/transaction_memory.h"
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_limits.h"
 #include "executor/eviction/request_shards.h"
 #include "executor/tier/tier_gate.h"
 #include "memory/reservation.h"
 #include "server_state/cluster_errors.h"
-#include "server_state/feature_table.h"
 
 namespace cobnut {
 namespace {
@@ -195,21 +195,12 @@ Bytes script_may_promote(const AdmissionRequest& attempt) {
   return memory_admits(attempt.request, attempt.keys, attempt.server) ? Bytes() : err::kOutOfMemory;
 }
 
-// The one exception to I36. A transaction that goes on growing would get the process killed, so its
-// further growth fails. A command that takes more than 64 KB reserves that by itself.
+Bytes process_holds_queue(const AdmissionRequest& attempt) {
+  return reserve_for_queue(attempt) ? Bytes() : lack_of_spare_memory();
+}
+
 Bytes process_outlasts_transaction(const AdmissionRequest& attempt) {
-  constexpr uint32_t kUncheckedGrowthsMax = 32;
-  if (!(attempt.flags() & kDenyOom) || attempt.client.replays) return {};
-  const Session* const session = attempt.request.session;
-  const Transaction* const transaction = session != nullptr ? session->transaction.get() : nullptr;
-  TransactionAdmission* admission = transaction != nullptr ? transaction->admission : nullptr;
-  if (attempt.script != nullptr) admission = attempt.script->admission;
-  if (admission == nullptr || ++admission->unchecked_growths <= kUncheckedGrowthsMax) return {};
-  constexpr size_t kLargeBytes = MemoryReservation::kSmallBytes;
-  if (!MemoryReservation(kLargeBytes).take(kLargeBytes) && memory_overdraft() > 0)
-    return lack_of_spare_memory();
-  admission->unchecked_growths = 0;
-  return {};
+  return transaction_may_continue(attempt) ? Bytes() : lack_of_spare_memory();
 }
 
 // The queue itself takes memory, whatever is in it.
@@ -240,22 +231,6 @@ Bytes queue_has_memory(const AdmissionRequest& attempt) {
   if (!(attempt.flags() & kWrite)) return {};
   // With a copy, `attempt` itself can stay in registers.
   return attempt.server.write_guards.any() ? write_error(AdmissionRequest(attempt)) : Bytes();
-}
-
-// The command itself asks too, but by then half of its transaction may have run.
-Bytes replicas_know_type(const AdmissionRequest& attempt) {
-  if (attempt.server.features.refused() == 0) return {};
-  FeatureSet wanted = 0;
-  for_each_command(attempt.request, [&](const CommandSpec& spec, const Args& args) {
-    if (spec.flags & kTakesPayload) {
-      wanted |= feature_of_payload(args[3]);
-    } else if (spec.name == "ft.synupdate") {
-      wanted |= kSynonymsFeature;
-    } else if (spec.flags & kDenyOom) {
-      wanted |= kFeatures.of_type(spec.type);
-    }
-  });
-  return attempt.server.features.refusal(wanted);
 }
 
 // In RESP2, messages can't be told from replies.
@@ -370,10 +345,10 @@ constexpr Check kChecks[] = {
     {kEachCommand, sites({kScript}), slots_are_here},
     {kEachCommand, sites({kScript}), script_declared_keys},
     {kOnce, kNeedingMemory, has_memory},
+    {kOnce, sites({kTransaction}), process_holds_queue},
     {kOnce, sites({kScript}), script_may_promote},
     {kOnce, sites({kQueue}), queue_has_memory},
     {kOnce, kWriting, takes_writes},
-    {kOnce, sites({kQueue, kTransaction}), replicas_know_type},
     {kEachCommand, sites({kRead}), is_free_of_messages},
     {kOnce, sites({kRead, kScript}), data_are_fresh},
     {kOnce, sites({kTransaction}), queue_gets_fresh_data},

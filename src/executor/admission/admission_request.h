@@ -34,7 +34,9 @@ struct TransactionAdmission {
   // True if `refusal` is for lack of memory or disk space. It then applies only to commands with
   // kDenyOom.
   bool refuses_only_growth = false;
-  uint32_t unchecked_growths = 0;  // commands with kDenyOom since the last look at the process
+  // For transaction_memory.h: an upper estimate of its values, and how much it had taken in all
+  // when the process was last measured.
+  size_t grown_bytes = 0, measured_at_bytes = 0;
 };
 
 // Lets a command that waits inside a script yield, so that the loop can serve other clients.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "base/numbers.h"
 #include "memory/reservation.h"
 #include "server_state/server.h"
@@ -19,6 +20,9 @@ void limit_client_memory(Server& server) {
   const uint64_t limit = client_memory_limit(server.options.current());
   const uint64_t overdraft = memory_overdraft();
   if (limit == 0 && overdraft == 0) return;
+  // Several loops call this function. Two at once would close and count the same client twice.
+  static Mutex mutex;
+  const MutexLock lock(mutex);
   std::vector<std::pair<uint64_t, std::shared_ptr<ClientInfo>>> by_bytes;
   uint64_t total = 0;
   for (auto& client : server.clients.all()) {
@@ -36,13 +40,12 @@ void limit_client_memory(Server& server) {
     const bool is_over_limit = limit > 0 && total > limit;
     if (!is_over_limit && (total <= affordable || bytes <= MemoryReservation::kUncheckedBytes))
       return;
-    log::warning("net", "client %s uses %llu bytes, %s: closed", client->address.c_str(),
-                 static_cast<unsigned long long>(bytes),
+    log::warning("net", "client {} uses {} bytes, {}: closed", client->address, bytes,
                  is_over_limit ? "above maxmemory-clients" : "and the process is out of memory");
+    server.samples.clients_evicted.fetch_add(1);  // before the client can see that it is closed
     client->kill();
     server.clients.remove(client->id);
     server.kick(*client);
-    server.samples.clients_evicted.fetch_add(1, std::memory_order_relaxed);
     total -= bytes;
   }
 }

@@ -11,6 +11,7 @@
 #include "server_state/cluster_errors.h"
 #include "server_state/failover_errors.h"
 #include "server_state/failover_group.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -60,7 +61,7 @@ Presence presence_of(const AdmissionRequest& attempt) {
       return;
     // A key whose change the store lacks stays here until that is sent. So does a write that must
     // follow the changes of other keys.
-    const Store* const store = attempt.server.stores.of_key(0, key.bytes);
+    const Store* const store = attempt.server.maps.store_of_key(0, key.bytes);
     const bool is_unsent =
         attempt.server.shards.of(key.position).outbox.find(key.bytes) != nullptr ||
         (store != nullptr && access.writes() && !attempt.client.never_waits &&

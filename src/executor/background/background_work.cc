@@ -14,6 +14,8 @@
 #include "executor/locks/shard_guard.h"
 #include "keyspace/upkeep.h"
 #include "memory/discarded.h"
+#include "server_state/compression.h"
+#include "server_state/memory_curves.h"
 
 namespace cobnut {
 namespace {

@@ -108,8 +108,7 @@ void RssGuard::empty_spans() {
 // The pools and the heap may each keep some free bytes, for the next writes.
 void RssGuard::give_back() {
   const size_t kept = overhead_most(server_.options.current().maxmemory) / 16;
-  while (discarded_blocks().step()) {
-  }
+  discarded_blocks().free_all();
   server_.pages.purge_dirty(kept);
   relieve_heap(kept);
   resident_before_ = std::min(resident_before_, resident_bytes());

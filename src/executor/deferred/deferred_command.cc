@@ -20,6 +20,7 @@
 #include "executor/waits/key_waits.h"
 #include "executor/waits/pause_reason.h"
 #include "executor/waits/reply_gate.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {

@@ -11,6 +11,7 @@
 #include "command_api/table.h"
 #include "executor/deferred/deferred_command.h"
 #include "executor/session_steps.h"
+#include "server_state/stores.h"
 #include "shard/ordered_lock.h"
 
 namespace cobnut {
@@ -86,11 +87,11 @@ DeferredCommand* DeferredCommand::try_following_write(std::span<const Bytes> arg
   if (lock_in_order(locks, LockMode::kExclusive, home_.mailbox, backoff, false) !=
       LockResult::kLocked)
     return nullptr;
-  const Store* const store = server.stores.of_key(session_.client.db, key.bytes);
+  const Store* const store = server.maps.store_of_key(session_.client.db, key.bytes);
   DeferredCommand* following = nullptr;
   // An invalidation may have been posted before the shard was locked, and the reply would pass it.
   if (session_.info().alerts.load() == 0 && store != nullptr &&
-      store == server.stores.of_key(0, after->key) && takes_further_write(server, *store) &&
+      store == server.maps.store_of_key(0, after->key) && takes_further_write(server, *store) &&
       shard.outbox.find(key.bytes) == nullptr &&
       !pause_reason(DispatchStage::kSlice, write, server, monotonic_clock_ms())) {
     following = new DeferredCommand(owner_, write, {});

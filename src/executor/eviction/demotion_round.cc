@@ -112,7 +112,8 @@ std::optional<DemotionRound::End> DemotionRound::demote_at_bar(Shard* written, i
   };
   wanted_at_bar_ = bytes;
   end_at_bar_ = End::kGoesOn;
-  while (wanted_at_bar_ > 0 && !is_over()) {
+  // Other loops may demote for the same excess, so the loop also watches the excess itself.
+  while (wanted_at_bar_ > 0 && !is_over() && excess() > -extra_bytes(server_.shards.size())) {
     if (maps_ == 0) return std::nullopt;
     const MapNumber map =
         largest_domain(server_, maps_, true, server_.eviction_hints.largest_tiered, weigh);

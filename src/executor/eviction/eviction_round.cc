@@ -1,6 +1,7 @@
 #include "executor/eviction/eviction_round.h"
 
 #include "base/clock.h"
+#include "base/numbers.h"
 #include "executor/eviction/fullest_first.h"
 #include "keyspace/eviction/eviction.h"
 #include "keyspace/eviction/evictor.h"
@@ -11,22 +12,22 @@
 namespace cobnut {
 namespace {
 
+uint64_t excess_of_map(const MapTable& table, MapNumber map) {
+  const int64_t bytes = table.load(map).bytes.load(std::memory_order_relaxed);
+  return static_cast<uint64_t>(
+      std::max<int64_t>(bytes - static_cast<int64_t>(table[map].max_bytes), 0));
+}
+
 uint64_t excess_of_maps(const Server& server) {
   const MapTablePointer shared = holds_no_shard() ? server.maps.table() : nullptr;
   const MapTable& table = shared != nullptr ? *shared : server.maps.in_force();
   uint64_t excess = 0;
-  for_maps(table.sets().limited, [&](MapNumber map) {
-    const int64_t bytes = table.load(map).bytes.load(std::memory_order_relaxed);
-    const auto max_bytes = static_cast<int64_t>(table[map].max_bytes);
-    excess += static_cast<uint64_t>(std::max<int64_t>(bytes - max_bytes, 0));
-  });
+  for_maps(table.sets().limited, [&](MapNumber map) { excess += excess_of_map(table, map); });
   return excess;
 }
 
 uint64_t overdraft_max(const Server& server) {
-  const uint64_t maxmemory = server.options.current().maxmemory;
-  const uint64_t taken = std::min(maxmemory + overhead_most(maxmemory), server.machine_bytes);
-  return (server.machine_bytes - taken) / 4;
+  return beyond(server.machine_bytes, server.options.current().maxmemory) / 4;
 }
 
 }  // namespace
@@ -36,12 +37,14 @@ uint64_t overdraft_of_maps(const Server& server) {
   return std::min(excess_of_maps(server), overdraft_max(server));
 }
 
-bool maps_may_overdraw(const Server& server) {
-  return excess_of_maps(server) < overdraft_max(server) / 2;
+bool map_may_overdraw(const Server& server, MapNumber map) {
+  return excess_of_map(server.maps.in_force(), map) < overdraft_max(server) / 2 ||
+         server.budget.used() < own_limit(server) / 4 * 3;
 }
 
 EvictionRound::EvictionRound(Server& server, int64_t budget_us, std::span<const Position> spared)
     : server_(server),
+      options_(server.options.current()),
       spared_(spared),
       limit_(static_cast<int64_t>(data_limit(server))),
       budget_us_(budget_us),
@@ -59,11 +62,16 @@ bool EvictionRound::look_at_clock() {
   return time_is_up_;
 }
 
+// CONFIG SET does not wait for rounds. It may also have come after the caller looked at the limit.
+bool EvictionRound::is_outdated() const {
+  return &server_.options.current() != &options_ || options_.maxmemory == 0;
+}
+
 // kYes: the shard has given all that was asked of it. REQUIRES: it is held.
 template <typename Evict>
 EvictResult EvictionRound::evict_from(Shard& shard, uint64_t victims_most, const Evict& evict) {
   Keyspace& keyspace = shard.keyspace;
-  if (keyspace.expiry_paused()) {  // CLIENT PAUSE holds for all shards, so the round ends
+  if (keyspace.expiry_paused() || is_outdated()) {  // both hold for all shards, so the round ends
     may_free_more_ = true;
     time_is_up_ = true;
     return EvictResult::kNotYet;

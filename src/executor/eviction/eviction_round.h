@@ -50,11 +50,12 @@ inline bool has_evictable_keys(const Server& server) {
 }
 
 // Returns the bytes by which maps exceed their max-size. They come on top of maxmemory, so that the
-// other keys do not pay for them. They may take a quarter of the memory that maxmemory and its
-// overhead leave of the machine or container, and no more is returned.
+// other keys do not pay for them. They may take a quarter of the memory that maxmemory leaves of
+// the machine or container, and no more is returned.
 uint64_t overdraft_of_maps(const Server& server);
-// Returns true if less than half of that memory is taken. REQUIRES: some map has a limit.
-bool maps_may_overdraw(const Server& server);
+// Returns true if this map has less than half of that memory, or a quarter of maxmemory is free.
+// REQUIRES: a shard is held, and the map has a limit.
+bool map_may_overdraw(const Server& server, MapNumber map);
 
 inline uint64_t data_limit_without_overdraft(const Server& server) {
   const uint64_t limit = server.options.current().maxmemory;
@@ -106,8 +107,10 @@ class EvictionRound final : SweepingRound {
   void evict_from_fullest(const WithShardLock& with_lock);
   void drop_probation(const WithShardLock& with_lock);
   bool look_at_clock();
+  bool is_outdated() const;
 
   Server& server_;
+  const Options& options_;  // Those from which the limit comes.
   const std::span<const Position> spared_;
   const int64_t limit_;
   const int64_t budget_us_;

@@ -101,6 +101,25 @@ struct Full : Harness {
 
 }  // namespace
 
+TEST_CASE("a round evicts nothing for a limit that CONFIG SET has lifted") {
+  Full full;
+  const size_t keys = full.keys_in_first(4), roomy = 2 * full.maxmemory();
+  full.limit(full.maxmemory() / 2);
+  EvictionRound earlier(full.server, 60'000'000);
+  size_t lifted = 0;
+  SUBCASE("to none") {}
+  SUBCASE("to a higher one") { lifted = roomy; }
+  REQUIRE(full.server.options
+              .update([&](Options& options) -> Status {
+                options.maxmemory = lifted;
+                return Ok{};
+              })
+              .ok());
+  earlier.run(nullptr, full.only_first(4));
+  EvictionRound(full.server, 60'000'000).run(nullptr, full.only_first(4));
+  CHECK(full.keys_in_first(4) == keys);
+}
+
 TEST_CASE("keys are evicted from a shard that the loop never finds free") {
   Full full;
   full.server.tracking.prepare();

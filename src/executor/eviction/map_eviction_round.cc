@@ -107,7 +107,7 @@ EvictResult MapEvictionRound::evict_once(Shard& held, const Evict& evict) {
 }
 
 bool MapEvictionRound::take_at_bar(Shard& shard, Domain domain) {
-  if (!may_evict_in(shard)) return false;
+  if (done() || !may_evict_in(shard)) return false;  // another loop may have made room meanwhile
   const auto at_bar = [this](Evictor& evictor) { return evictor.evict_at_bar(map_, spared_); };
   if (evict_once(shard, at_bar) != EvictResult::kYes) return false;
   const Sweep& sweep = sweeps_of(shard).of(domain);

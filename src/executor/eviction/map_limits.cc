@@ -12,6 +12,7 @@
 #include "executor/eviction/eviction.h"
 #include "executor/eviction/map_eviction_round.h"
 #include "executor/eviction/request_shards.h"
+#include "server_state/store.h"
 #include "shard/lock_checks.h"
 
 namespace cobnut {
@@ -60,7 +61,7 @@ bool adds_nothing(const AdmissionRequest& attempt, const KeyAccess& access, int 
   const auto is_absent = [&](int its_db, const Key& key) {
     const std::optional<Found> found = peek_if_held(*attempt.keys, its_db, key);
     if (!found || *found) return false;
-    const Store* const store = attempt.server.stores.of_key(its_db, key.bytes);
+    const Store* const store = attempt.server.maps.store_of_key(its_db, key.bytes);
     return store == nullptr || !store->source.loads();
   };
   if (access.flags().has(KeyFlags::kIfExists)) return is_absent(db, access.key());

@@ -30,7 +30,7 @@ class MapHistories {
   bool admits(const Server& server, MapNumber map, const ScriptKind& kind) {
     if (!(in_use_.load(std::memory_order_relaxed) & map_bit(map))) return true;
     const MapTable& table = server.maps.in_force();
-    const bool may_overdraw = maps_may_overdraw(server);
+    const bool may_overdraw = map_may_overdraw(server, map);
     Slot& slot = slots_[map];
     const MutexLock lock(slot.mutex);
     return slot.history_of(table[map]).admits(kind, size_of_map(table, map), may_overdraw);
@@ -123,24 +123,31 @@ uint64_t sender_of_call(const Args& call) {
   return id == arguments.end() ? 0 : hash_of_numbers({keyed_hash(call[1]), keyed_hash(*id)});
 }
 
-// The place of a sender among those that have popped an element. A later one may take it.
-std::atomic<uint64_t>& place_of_worker(uint64_t sender) {
-  static constinit std::array<std::atomic<uint64_t>, 1 << 14> workers{};
-  return workers[sender % workers.size()];
+// The senders that have tried to pop an element. Each has four places, which later ones may take.
+auto places_of_worker(uint64_t sender) {
+  static constinit std::array<std::atomic<uint64_t>, 1 << 16> workers{};
+  const auto place = [sender](int shift) {
+    return &workers[static_cast<uint16_t>(sender >> shift)];
+  };
+  return std::array{place(0), place(16), place(32), place(48)};
 }
 
 bool is_call_of_worker(const Args& call) {
   const uint64_t sender = sender_of_call(call);
-  return sender != 0 && place_of_worker(sender).load(std::memory_order_relaxed) == sender;
+  return sender != 0 && std::ranges::any_of(places_of_worker(sender), [sender](const auto* place) {
+           return place->load(std::memory_order_relaxed) == sender;
+         });
 }
 
-void note_worker(const Args& call, const AdmissionRequest& write) {
-  const CommandSpec& spec = *write.request.spec;
-  const Args& args = write.request.args;
-  if (args.key_count() == 0 || !((spec.flags & kMovesElement) || spec.name.contains("pop"))) return;
+// Returns true if the write shows that the call is one of a worker. A pop from an empty queue
+// counts too, so that a restarted server soon knows its workers again.
+bool note_worker(const Args& call, const CommandSpec& write) {
+  if (!(write.flags & kMovesElement) && !write.name.contains("pop")) return false;
   const uint64_t sender = sender_of_call(call);
-  if (sender != 0 && peek_if_held(*write.keys, write.client.db, args.key()).value_or(Found()))
-    place_of_worker(sender).store(sender, std::memory_order_relaxed);
+  if (sender == 0) return false;
+  for (std::atomic<uint64_t>* const place : places_of_worker(sender))
+    place->store(sender, std::memory_order_relaxed);
+  return true;
 }
 
 // ---- a call
@@ -258,7 +265,7 @@ int64_t ScriptGrowth::size_in_shards(MapNumber map) const {
 void ScriptGrowth::before_write(const AdmissionRequest& write) {
   keys_.clear();
   shards_.clear();
-  note_worker(call_, write);
+  polls_ |= note_worker(call_, *write.request.spec);
   if (full_maps_.empty()) return;
   for_each_access(write, [&](const KeyAccess& access) {
     const int db = database_or(access.db, access.selected_db, server_);
@@ -268,7 +275,7 @@ void ScriptGrowth::before_write(const AdmissionRequest& write) {
     const Key key = access.key();
     const std::optional<Found> found = peek_if_held(*write.keys, db, key);
     if (!found) return;  // Admission will refuse this key.
-    keys_.push_back({&*full, db, key, elements_in(*found)});
+    keys_.push_back({&*full, db, key, static_cast<bool>(*found), elements_in(*found)});
     shards_.push_back(&server_.shards.of(key.position));
   });
   std::ranges::sort(shards_);
@@ -285,6 +292,8 @@ void ScriptGrowth::after_write(const AdmissionRequest& write) {
   for (const WrittenKey& written : keys_) {
     const Found found = write.keys->at(written.key).peek(written.db, written.key);
     const int64_t gained = elements_in(found) - written.elements_before;
+    written.full->use.items +=
+        gained + int64_t{static_cast<bool>(found)} - int64_t{written.existed};
     if (gained > 0 || (gained < 0 && may_take))
       written.full->elements[written.key.position] += gained;
     written.full->use.taken += claims_entries(spec);
@@ -300,7 +309,9 @@ void ScriptGrowth::after_write(const AdmissionRequest& write) {
 ScriptGrowth::~ScriptGrowth() {
   for (FullMap& full : full_maps_) {
     for (const auto& [key, gained] : full.elements) full.use.taken += std::max<int64_t>(-gained, 0);
-    if (full.use.growth != 0 || full.use.taken != 0)
+    // The first poll of a new worker adds a heartbeat, and may find no job.
+    if (polls_ && full.use.taken == 0 && full.use.growth > 0) full.use.taken = 1;
+    if (full.use.growth != 0 || full.use.taken != 0 || full.use.items != 0)
       map_histories().record(server_.maps.in_force(), full.map, full.kind, full.use);
   }
 }

@@ -6,7 +6,7 @@
 // before the EXEC starts (I36). A map's history ends when a script finds room in the map.
 //
 // A library such as Dramatiq passes the id of its process to one script for all operations. A
-// "worker" is an id with which that script has popped an element, also before the map was full.
+// "worker" is an id with which that script has tried to pop an element, in any map and at any time.
 //
 // Cost: nothing without limited maps. A script that writes reads the size of each limited map once.
 // While a map is full, it also takes that map's mutex up to twice, and weighs each write.
@@ -54,6 +54,7 @@ class ScriptGrowth {
     FullMap* full;
     int db;
     Key key;
+    bool existed;
     int64_t elements_before;
   };
 
@@ -62,6 +63,7 @@ class ScriptGrowth {
   Server& server_;
   const Args call_;
   const int db_;
+  bool polls_ = false;  // It has the id of a process, and has tried to pop an element.
   std::vector<FullMap> full_maps_;
   std::vector<WrittenKey> keys_;
   std::vector<const Shard*> shards_;  // the shards of `keys_`, each once

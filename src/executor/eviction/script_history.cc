@@ -42,11 +42,14 @@ bool ScriptHistory::admits(const ScriptKind& kind, int64_t size, bool may_overdr
     repay(*account, account->mark - (size - debts_));
     account->mark = std::min(account->mark, size - debts_);
   }
+  const bool replaces_jobs = account->kind.is_of_worker && items_of_workers_ < kItemsInProgressMax;
+  const int64_t earned = replaces_jobs ? kRetryFactor * limit_ : account->earned;
   return account->added < kAddedUnits * unit_ &&
-         account->moved < kMovedUnits * unit_ + (may_overdraw ? account->earned : 0);
+         account->moved < kMovedUnits * unit_ + (may_overdraw ? earned : 0);
 }
 
 void ScriptHistory::record(const ScriptKind& kind, const ScriptUse& use, int64_t size) {
+  if (kind.is_of_worker) items_of_workers_ += use.items;
   const ScriptKind booked = booked_as(kind);
   Account* account = find(booked);
   if (account == nullptr && use.growth <= 0) return;

@@ -15,7 +15,9 @@
 //   M7  The history has at most kAccountsMax + 2 accounts. Kinds that find no place share an
 //       account. No account is dropped to make room, so new kinds cannot erase the history.
 //   M8  All calls of a worker count as calls that take, and may add up to the map's limit. A worker
-//       puts a failed job back before it acknowledges that job, so a refusal would lose it.
+//       puts a failed job back before it acknowledges that job, so a refusal would lose it. The
+//       retry may be much larger than the job. So workers that do not multiply the map's items may
+//       add kRetryFactor times its limit.
 //   M9  Without room for more excess, no kind adds more than kMovedUnits. So the neighbours of the
 //       map do not pay for its workers.
 //
@@ -43,6 +45,7 @@ struct ScriptKind {
 struct ScriptUse {
   int64_t growth = 0;  // in bytes or keys, as the limit is; negative if the map has shrunk
   int64_t taken = 0;   // elements
+  int64_t items = 0;   // by how many keys and elements the map has grown, or shrunk if negative
 };
 
 class ScriptHistory {
@@ -52,6 +55,10 @@ class ScriptHistory {
   static constexpr int64_t kAddedUnits = 4;
   // Collections grow in steps, so one moved job can cost a new block or table.
   static constexpr int64_t kMovedUnits = 32;
+  // A retry of Dramatiq has a traceback of some KB, and the smallest job has 200 bytes.
+  static constexpr int64_t kRetryFactor = 32;
+  // Each retry adds two items until its job is acknowledged.
+  static constexpr int64_t kItemsInProgressMax = 1024;
   static constexpr size_t kOperationsMax = 6;  // for one script in one place
   static constexpr size_t kScriptsMax = 8;     // in one place
   static constexpr size_t kAccountsMax = 256;
@@ -78,7 +85,8 @@ class ScriptHistory {
   void repay(Account& account, int64_t amount);
 
   int64_t limit_ = 0, unit_ = 1;
-  int64_t debts_ = 0;  // the sum of `added` and `moved` over all accounts
+  int64_t debts_ = 0;             // the sum of `added` and `moved` over all accounts
+  int64_t items_of_workers_ = 0;  // the sum of ScriptUse::items over the calls of workers
   std::vector<Account> accounts_;
 };
 

@@ -46,6 +46,15 @@ TEST_CASE("script history: a worker may add a unit for each job, up to the limit
   CHECK(map.calls(kEndsJob, {.growth = 100, .taken = 1}) == 1);
 }
 
+TEST_CASE("script history: a worker may replace jobs by larger ones, but not multiply them") {
+  constexpr ScriptKind kOfWorker{true, 1, 1, 1, true};
+  constexpr int64_t kLimit = MapWithHistory::kLimit;
+  CHECK(MapWithHistory().calls(kOfWorker, {.growth = 1}) ==
+        ScriptHistory::kMovedUnits + ScriptHistory::kRetryFactor * kLimit);
+  CHECK(MapWithHistory().calls(kOfWorker, {.growth = 1, .items = 2}) ==
+        ScriptHistory::kMovedUnits + kLimit);
+}
+
 TEST_CASE("script history: what is freed repays one worker, whatever producers have added") {
   constexpr ScriptKind kOtherWorker{true, 2, 2, 2};
   constexpr ScriptUse kLargeCopy{.growth = 100, .taken = 1};

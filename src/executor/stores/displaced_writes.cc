@@ -9,6 +9,7 @@
 #include "base/decimal.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/stores/repeated_edits.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {

@@ -11,6 +11,7 @@
 
 #include "command_api/changes/effects.h"
 #include "server_state/server.h"
+#include "server_state/store.h"
 
 namespace cobnut {
 

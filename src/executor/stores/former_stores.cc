@@ -7,9 +7,10 @@
 #include "base/quoting.h"
 #include "base/sha1.h"
 #include "base/text.h"
+#include "executor/mirror/mirror.h"
 #include "executor/remove_key.h"
-#include "server_state/mirror.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -123,15 +124,15 @@ bool drop_keys_of_former_stores(Server& server, Bytes former, DroppedKeys which)
   const std::vector<Bytes> prefixes = changes.dropped_prefixes();
   if (prefixes.empty()) return false;
   for (const Bytes prefix : prefixes) {
-    const Store* const store = server.stores.of_key(0, prefix);
-    if (store != nullptr && store->mirror != nullptr) store->mirror->note_gap();
+    const Store* const store = server.maps.store_of_key(0, prefix);
+    if (store != nullptr && store->mirror != nullptr) store->mirror->progress.note_gap();
   }
   const auto goes = [&](Bytes key) { return changes.drops(key); };
   size_t dropped = 0;
   for (Shard* shard : server.shards) dropped += drop_keys_if(*shard, goes);
   if (dropped == 0) return false;
   server.loops[0]->post_call([dropped] {  // This thread holds the shards (I2).
-    log::info("store", "%zu keys are dropped, since their store has changed", dropped);
+    log::info("store", "{} keys are dropped, since their store has changed", dropped);
   });
   return true;
 }

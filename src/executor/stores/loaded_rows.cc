@@ -7,9 +7,9 @@
 #include "base/numbers.h"
 #include "command_api/changes/effects.h"
 #include "executor/admission/admission.h"
+#include "executor/mirror/mirror.h"
 #include "keyspace/cold/materialized_entry.h"
 #include "keyspace/scopes.h"
-#include "server_state/mirror.h"
 #include "types/hash/hash.h"
 #include "types/hash/hash_builder.h"
 #include "types/json/document.h"
@@ -29,7 +29,7 @@ constexpr CommandSpec kLoadRow{.name = "load",
                                .record = record_value};
 
 bool is_document(const Server& server, const Key& key) {
-  const Store* const store = server.stores.of_key(0, key.bytes);
+  const Store* const store = server.maps.store_of_key(0, key.bytes);
   return store != nullptr && store->type == Type::kJson;
 }
 
@@ -107,9 +107,7 @@ bool lacks_expiry(const RowChange& change, int64_t now_ms) {
 Bytes admit_rows(Server& server, Session* session, Keys& keys, std::span<const Key> names) {
   std::vector<Bytes> argv = {kLoadRow.name};
   std::vector<Position> positions;
-  const Bytes json_refusal = server.features.refusal(kModuleTypesFeature);
   for (const Key& key : names) {
-    if (!json_refusal.empty() && is_document(server, key)) return json_refusal;
     argv.push_back(key.bytes);
     positions.push_back(key.position);
   }
@@ -177,9 +175,9 @@ void remove_unless_equal(Server& server, const Store& store, const Key& key, con
   if (!server.shards.of(key.position).keyspace.peek(0, key)) return;
   if (row != nullptr && equals_row(server, store, key, *row)) return;
   Mirror* const mirror = store.mirror;
-  if (mirror != nullptr) mirror->expect_removals(key, true);
+  if (mirror != nullptr) mirror->marks_of(key).expects_removals = true;
   invalidate_key(server, key);
-  if (mirror != nullptr) mirror->expect_removals(key, false);
+  if (mirror != nullptr) mirror->marks_of(key).expects_removals = false;
 }
 
 bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, int64_t expiry_ms) {
@@ -190,7 +188,6 @@ bool keep_row(Server& server, Keys& keys, const Key& key, const StoreRow& row, i
   Reply reply(nothing, 2);
   const Client client;
   Context cx{kLoadRow, client, of_first_database, reply, server, nullptr};
-  if (is_document(server, key)) server.features.note(kModuleTypesFeature);
   if (effects != nullptr) effects->begin_command(0);
   const bool is_kept = put_row(server, keys.at(key), key, row, expiry_ms);
   if (effects != nullptr) effects->end_command(cx, {});
@@ -214,8 +211,7 @@ void report_row(Store& store, Shard& shard, const Key& key) {
   const bool is_present = mirror != nullptr && shard.keyspace.peek(0, key);
   if (mirror == nullptr) return void(drop_row(shard, key));
   mirror->directory.add(slot_of(key.position), key.bytes);
-  const auto knowledge =
-      std::max(mirror->knowledge_of(key, is_present), Mirror::Knowledge::kReported);
+  const auto knowledge = std::max(mirror->knowledge_of(key, is_present), Knowledge::kReported);
   if (!mirror->mark(key, knowledge)) {
     // Without a stream, an inherited age may still serve queries. So the key goes later (F5).
     if (!mirror->distrust(key)) return void(drop_row(shard, key));
@@ -224,9 +220,9 @@ void report_row(Store& store, Shard& shard, const Key& key) {
   shard.fetches.outdate(key.bytes);
   mark_entry_stale(shard, key);  // F10
   if (is_present) return;
-  mirror->expect_removals(key, true);
+  mirror->marks_of(key).expects_removals = true;
   shard.keyspace.notify_outdated(0, key);  // F2
-  mirror->expect_removals(key, false);
+  mirror->marks_of(key).expects_removals = false;
 }
 
 void mark_entry_stale(Shard& shard, const Key& key) {

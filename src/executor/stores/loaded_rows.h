@@ -7,6 +7,7 @@
 #include <span>
 
 #include "executor/admission/admission_request.h"
+#include "server_state/store.h"
 #include "shard/store_row.h"
 
 namespace cobnut {

@@ -45,7 +45,7 @@ bool knows_defaults(const TableCatalog& catalog) {
 }  // namespace
 
 std::shared_ptr<const TableCatalog> defaults_of_new_row(const Context& cx, const Key& key) {
-  const Store* const store = cx.server.stores.of_key(cx.keys.db(), key.bytes);
+  const Store* const store = cx.server.maps.store_of_key(cx.keys.db(), key.bytes);
   if (cx.client.replays || !gets_defaults(store) ||
       !is_known_to_lack_row(cx.server.shards.of(key.position), key.bytes, cx.keys.now_ms()))
     return nullptr;
@@ -100,7 +100,7 @@ bool row_may_have_field(const Context& cx, const Args& args) {
   if (!cx.client.never_waits || cx.client.replays) return false;
   bool may = false;
   for_each_access(cx.spec, args, cx.keys.db(), [&](const KeyAccess& access) {
-    const Store* const store = cx.server.stores.of_key(access.db, access.name());
+    const Store* const store = cx.server.maps.store_of_key(access.db, access.name());
     may = gets_defaults(store) && (uncomputed_field(cx.server, *store, access) ||
                                    WriteBasis(cx.server, *store, access.key()).needs_load(access));
   });

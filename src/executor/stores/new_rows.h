@@ -13,6 +13,7 @@
 
 #include "command_api/key_access.h"
 #include "server_state/server.h"
+#include "server_state/store.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut {

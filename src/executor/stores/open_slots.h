@@ -7,6 +7,7 @@
 #pragma once
 
 #include "server_state/server.h"
+#include "server_state/store.h"
 
 namespace cobnut {
 

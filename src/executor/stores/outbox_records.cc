@@ -4,12 +4,14 @@
 #include <functional>
 #include <iterator>
 #include <optional>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "command_api/changes/record.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -379,6 +381,22 @@ void forget_bases(Outbox& outbox, const OutboxEntry& entry) {
   }
 }
 
+// Up to 0.5.0, each shard numbered its own changes. A writer's queue would keep only one of two
+// changes with the same number, so the other gets a new one. Returns the records of that.
+std::string renumber_duplicates(Server& server) {
+  std::string records;
+  std::unordered_set<uint64_t> numbers;
+  for (Shard* shard : server.shards) {
+    for (const auto& [key, entry] : shard->outbox.entries()) {
+      if (entry.has_steps() || numbers.insert(entry.number).second) continue;
+      const uint64_t number = server.stores.next_number();
+      shard->outbox.edit(Key(key), [&](OutboxEntry& own) { own.number = number; });
+      append_outbox_records(records, key, entry);
+    }
+  }
+  return records;
+}
+
 }  // namespace
 
 void put_outbox_entry(Server& server, const Key& key, uint64_t number,
@@ -386,7 +404,7 @@ void put_outbox_entry(Server& server, const Key& key, uint64_t number,
   ASSERT(change != nullptr || is_through);  // O6: only write-through is recorded without its value
   Shard& shard = server.shards.of(key.position);
   const MapNumber map = server.maps.in_force().match(0, key.bytes);
-  const Store* const store = server.stores.of(map);
+  const Store* const store = server.maps.store_of(map);
   shard.fetches.note_change(key.bytes, change.get());  // O3, also for a key that is not in memory
   shard.outbox.edit(key, [&](OutboxEntry& entry) {
     if (entry.number == 0 || !entry.set_aside.empty()) entry.since_ms = shard.keyspace.clock_ms();
@@ -410,7 +428,7 @@ void put_outbox_step(Server& server, const Key& key, uint64_t previous, OutboxSt
   Shard& shard = server.shards.of(key.position);
   const OutboxEntry& entry = *shard.outbox.find(key.bytes);
   if (effects != nullptr && effects->wants_records() && !entry.is_through &&
-      server.stores.of(entry.map)->source.is_sql()) {
+      server.maps.store_of(entry.map)->source.is_sql()) {
     with_step_args(key.bytes, previous, step,
                    [&](std::span<const Bytes> argv) { effects->write_outbox(argv); });
   }
@@ -492,7 +510,7 @@ void remove_outbox_entry(Server& server, const Key& key, Effects* effects) {
 }
 
 std::string set_aside_at_start(Server& server, bool is_old_file) {
-  std::string records;
+  std::string records = renumber_duplicates(server);
   for (const Shard* shard : server.shards) {
     for (const auto& [key, entry] : shard->outbox.entries()) {
       if (entry.change == nullptr || entry.is_outdated()) continue;
@@ -509,17 +527,16 @@ std::string set_aside_at_start(Server& server, bool is_old_file) {
 bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* effects) {
   const uint64_t number = argv.size() > kNumberAt ? parse_uint(argv[kNumberAt]).value_or(0) : 0;
   if (number == 0 || number > INT64_MAX) return false;
-  if (argv[2] == "DONE" && argv[kNumberAt] == kPartsMark) return apply_parts(server, argv, effects);
-  if (argv[2] == "DONE" && argv[kNumberAt] == kNeedsRowMark) {
+  const Bytes mark = argv[2] == "DONE" ? argv[kNumberAt] : Bytes();
+  if (mark == kPartsMark) return apply_parts(server, argv, effects);
+  if (mark == kNeedsRowMark) {
     return amend_outbox_entry(server, argv, effects,
                               [](RowChange& change, uint64_t) { change.insert_number = 0; });
   }
-  if (argv[2] == "DONE" && argv[kNumberAt] == kStepMark) return apply_step(server, argv, effects);
-  if (argv[2] == "DONE" && argv[kNumberAt] == kHeldMark) return apply_held(server, argv, effects);
-  if (argv[2] == "DONE" && argv[kNumberAt] == kRequestMark)
-    return apply_request(server, argv, effects);
-  if (argv[2] == "DONE" && argv[kNumberAt] == kDisplacedMark)
-    return apply_displaced(server, argv, effects);
+  if (mark == kStepMark) return apply_step(server, argv, effects);
+  if (mark == kHeldMark) return apply_held(server, argv, effects);
+  if (mark == kRequestMark) return apply_request(server, argv, effects);
+  if (mark == kDisplacedMark) return apply_displaced(server, argv, effects);
   const Key key(argv[1]);
   if (argv[2] == "PUT" && argv.size() > kKindAt) {
     const bool is_through = argv[kKindAt] == kThrough;
@@ -532,7 +549,7 @@ bool apply_outbox_record(Server& server, std::span<const Bytes> argv, Effects* e
     return true;
   }
   const OutboxEntry* const entry = server.shards.of(key.position).outbox.find(key.bytes);
-  if (argv[2] == "DONE" && argv[kNumberAt] == kStepsDoneMark) {
+  if (mark == kStepsDoneMark) {
     const std::optional<uint64_t> order = parse_uint(argv.back());
     if (!order || argv.size() != kKindAt + 1) return false;
     if (entry != nullptr) remove_outbox_steps(server, key, *order, effects);

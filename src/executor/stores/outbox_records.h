@@ -80,8 +80,8 @@ void set_displaced_steps(Server& server, const Key& key,
 void set_outbox_entry_aside(Server& server, const Key& key, Bytes reason, Effects* effects);
 void remove_outbox_entry(Server& server, const Key& key, Effects* effects);
 // At startup, sets aside the outbox entries that have no store (O9). If `is_old_file` says that
-// they come from a dump.rdb or a log snapshot, it sets aside all entries. Returns the records to
-// append to the AOF. REQUIRES: all shards are held.
+// they come from a dump.rdb or a log snapshot, it sets aside all entries. It also makes the numbers
+// of old entries unique. Returns the records to append to the AOF. REQUIRES: all shards are held.
 std::string set_aside_at_start(Server& server, bool is_old_file);
 
 // Replays an OUTBOX record. Returns false if it is malformed.

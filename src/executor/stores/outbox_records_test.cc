@@ -10,6 +10,7 @@
 #include "executor/stores/outbox_steps.h"
 #include "executor/testing/test_executor.h"
 #include "executor/testing/test_stores.h"
+#include "server_state/stores.h"
 
 namespace cobnut::testing {
 namespace {
@@ -78,7 +79,7 @@ TEST_CASE_FIXTURE(OutboxNode, "O6, O8: records make the same entry, with its cha
 TEST_CASE_FIXTURE(OutboxNode, "O15, O19: records keep the steps of a key, and what they build on") {
   const auto add = [&](Bytes key, const std::string& field, std::vector<RowChange::Basis> bases) {
     const uint64_t number = server.stores.next_number();
-    add_outbox_change(server, *server.stores.of_key(0, key), Key(key),
+    add_outbox_change(server, *server.maps.store_of_key(0, key), Key(key),
                       {.row = {StoreRow::Kind::kHash, {"x", "1", "y", "2"}},
                        .scope = RowChange::Scope::kPatch,
                        .fields = {{field, number}},

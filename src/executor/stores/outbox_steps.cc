@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "executor/stores/displaced_writes.h"
 #include "executor/stores/outbox_records.h"
+#include "server_state/stores.h"
 #include "store_protocol/store_protocol.h"
 
 namespace cobnut {

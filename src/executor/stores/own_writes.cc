@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "command_api/key_access.h"
+#include "executor/mirror/mirror.h"
 #include "executor/stores/mirrored_rows.h"
-#include "server_state/mirror.h"
 
 namespace cobnut {
 namespace {
@@ -19,16 +19,15 @@ bool calls_commands(const CommandSpec& spec) {
 void OwnWrites::begin_command(const Request& request) {
   if (calls_commands(*request.spec) || !speaks_for_client(*request.spec)) return;
   for_each_access(*request.spec, request.args, keys_.db(), [&](const KeyAccess& access) {
-    if (!access.writes() || !server_.stores.is_followed(access.db, access.name())) return;
+    if (!access.writes() || !server_.maps.is_followed(access.db, access.name())) return;
     const Key key = access.key();
     if (keys_.held() != nullptr && !keys_.holds(keys_.shard_index(key.position))) return;
-    const Store& store = *server_.stores.of_key(0, key.bytes);
+    const Store& store = *server_.maps.store_of_key(0, key.bytes);
     Target& target = targets_.emplace_back(Target{key, keys_.at(key).stats().dirty.get()});
     if (store.mirror == nullptr) return;
     const std::optional<StoreRow>& row = target.row_before = copy_of_key(server_, store, key);
-    target.was_stored =
-        row && server_.shards.of(key.position).outbox.find(key.bytes) == nullptr &&
-        store.mirror->knowledge_of(key, !row->texts.empty()) == Mirror::Knowledge::kKnown;
+    target.was_stored = row && server_.shards.of(key.position).outbox.find(key.bytes) == nullptr &&
+                        store.mirror->knowledge_of(key, !row->texts.empty()) == Knowledge::kKnown;
   });
   expect_removals(true);
 }
@@ -36,8 +35,8 @@ void OwnWrites::begin_command(const Request& request) {
 // A key that the command removes is no loss for a mirror. It has an outbox entry, or is dropped.
 void OwnWrites::expect_removals(bool expects) {
   for (const Target& target : targets_) {
-    Mirror* const mirror = server_.stores.of_key(0, target.key.bytes)->mirror;
-    if (mirror != nullptr) mirror->expect_removals(target.key, expects);
+    Mirror* const mirror = server_.maps.store_of_key(0, target.key.bytes)->mirror;
+    if (mirror != nullptr) mirror->marks_of(target.key).expects_removals = expects;
   }
 }
 
@@ -46,7 +45,7 @@ void OwnWrites::end_command(const Request& request, bool is_inner) {
   for (auto& [key, shard_changes_before, row_before, was_stored] : targets_) {
     Shard& shard = server_.shards.of(key.position);
     if (shard.keyspace.stats().dirty.get() == shard_changes_before) continue;
-    Store& store = *server_.stores.of_key(0, key.bytes);
+    Store& store = *server_.maps.store_of_key(0, key.bytes);
     if (!store.source.loads()) {
       store.note_filled(key.bytes);
     } else if (shard.outbox.unsent(key.bytes) == nullptr) {
@@ -80,7 +79,7 @@ void OwnWrites::drop_written(Shard& shard) {
   for (const auto& [name, row_before] : shard.written_rows) {
     const Key key(name);
     if (row_before && shard.outbox.unsent(name) == nullptr &&
-        distrust_row(*server_.stores.of_key(0, name), shard, key)) {
+        distrust_row(*server_.maps.store_of_key(0, name), shard, key)) {
       put_back(server_, keys_, key, *row_before);
     } else {
       invalidate_key(server_, key);

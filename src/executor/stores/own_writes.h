@@ -14,6 +14,7 @@
 
 #include "command_api/request.h"
 #include "server_state/server.h"
+#include "server_state/store.h"
 
 namespace cobnut {
 

@@ -4,8 +4,9 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/text.h"
-#include "server_state/mirror.h"
+#include "executor/mirror/mirror.h"
 
 namespace cobnut {
 namespace {
@@ -17,10 +18,9 @@ std::string not_whole(const Store& store) {
 std::string progress_of(const MirrorStats& stats) {
   const MirrorState state =
       stats.state == MirrorState::kWhole ? MirrorState::kFilling : stats.state;
-  return std::string(kMirrorStateNames[static_cast<size_t>(state)]) + ", " +
-         std::to_string(stats.compared_keys) + " keys compared, " +
-         std::to_string(stats.scanned_rows) + " rows scanned" +
-         (stats.cause.empty() ? "" : ": " + printable(stats.cause));
+  return formatted("{}, {} keys compared, {} rows scanned{}",
+                   kMirrorStateNames[static_cast<size_t>(state)], stats.compared_keys,
+                   stats.scanned_rows, stats.cause.empty() ? "" : ": " + printable(stats.cause));
 }
 
 }  // namespace
@@ -66,12 +66,12 @@ void QueryGate::await_whole(const StorePointer& store, NewSlots new_slots) {
   const Mirror& mirror = *store->mirror;
   const int64_t now_ms = monotonic_clock_ms();
   const int64_t until_ms = now_ms + std::min(kWholeMostMs, (task_.deadline_ms() - now_ms) / 2);
-  const uint64_t needed = new_slots == NewSlots::kAwaited ? mirror.last_arrival() : 0;
+  const uint64_t needed = new_slots == NewSlots::kAwaited ? mirror.progress.now().last_arrival : 0;
   while (task_.ok()) {
     const SignalPointer change = store->next_change();
-    Passed passed{store, mirror.gaps(), mirror.losses()};
-    if (mirror.settled() >= needed && mirror.serves_queries())
-      return mirrors_.push_back(std::move(passed));
+    const MirrorProgress now = mirror.progress.now();
+    if (now.settled >= needed && mirror.serves_queries())
+      return mirrors_.push_back({store, now.gaps, now.losses});
     if (!task_.may_yield() || monotonic_clock_ms() >= until_ms)
       return task_.fail(not_whole(*store) + progress_of(mirror.stats()));
     store->wake();
@@ -81,8 +81,8 @@ void QueryGate::await_whole(const StorePointer& store, NewSlots new_slots) {
 
 const Store* QueryGate::first_with_loss() const {
   for (const auto& [store, gaps, losses] : mirrors_) {
-    if (has_snapshot_ ? store->mirror->gaps() != gaps : store->mirror->losses() != losses)
-      return store.get();
+    const MirrorProgress now = store->mirror->progress.now();
+    if (has_snapshot_ ? now.gaps != gaps : now.losses != losses) return store.get();
   }
   return nullptr;
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "executor/tasks/task.h"
+#include "server_state/store.h"
 
 namespace cobnut {
 
@@ -35,7 +36,7 @@ class QueryGate {
  private:
   struct Passed {
     StorePointer store;
-    uint64_t gaps, losses;  // as its Mirror counts them
+    uint64_t gaps, losses;  // as its MirrorProgress counts them
   };
 
   void await_open(Store& store);

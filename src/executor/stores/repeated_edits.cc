@@ -27,10 +27,7 @@ bool begins_with_nodes(Nodes all, Nodes first) {
 
 std::vector<Node> elements_of_array(Node array) {
   std::vector<Node> elements;
-  json::each_child(array, [&](const json::Child& child) {
-    elements.push_back(child.value);
-    return true;
-  });
+  json::each_child(array, [&](const json::Child& child) { elements.push_back(child.value); });
   return elements;
 }
 
@@ -83,7 +80,6 @@ class DocumentMerge {
         const auto [member, is_new] = members.try_emplace(child.name());
         member->second.*version = child.value;
         if (is_new) names.push_back(child.name());
-        return true;
       });
     }
     printer_.open('{');

@@ -13,6 +13,7 @@
 #include "executor/stores/new_rows.h"
 #include "executor/stores/outbox_steps.h"
 #include "executor/stores/write_basis.h"
+#include "server_state/stores.h"
 
 namespace cobnut {
 namespace {
@@ -163,13 +164,13 @@ void name_bases(RowChange& change, Bytes name, const ChangedKey& changed, OldVal
 }
 
 // A write-through may have to wait for the delay of a write-behind DEL in its database.
-int64_t timeout_of_write_through(const Stores& stores, const Store& store) {
+int64_t timeout_of_write_through(const Server& server, const Store& store) {
   constexpr int64_t kDelayMostMs = 10'000;
   int64_t delay_ms = 0;
   for (MapNumber map = 0; map < kMapNumbers; map++) {
-    const Store* const other = stores.of(map);
+    const Store* const other = server.maps.store_of(map);
     if (other != nullptr && other->source.write == StoreWrite::kBehind &&
-        stores.outbox_of(map).keys.load() > 0 &&
+        server.stores.outbox_of(map).keys.load() > 0 &&
         (other->marks == store.marks || other->shares_database_with(store)))
       delay_ms = std::max(delay_ms, other->tuning.write_delay_ms.load());
   }
@@ -182,7 +183,7 @@ void note_imported_keys(Context& cx) {
   if (cx.server.replication.is_replica.load()) return;
   for (const Effects::Change& change : cx.keys.effects()->changes_of_command()) {
     if (!change.made && change.event != Event::kRestore) continue;
-    const Store* const store = cx.server.stores.of_key(change.db, change.key.bytes);
+    const Store* const store = cx.server.maps.store_of_key(change.db, change.key.bytes);
     if (store != nullptr && WriteBasis::matters_to(*store))
       WriteBasis(cx.server, *store, change.key).note_import();
   }
@@ -199,7 +200,7 @@ OldValues old_values_of(Context& cx, Args args) {
   for_each_access(spec, args, cx.keys.db(), [&](const KeyAccess& access) {
     const KeyFlags flags = access.flags();
     if (!access.needs_old() || !access.writes() || access.row_flags.has(KeyFlags::kDeletes)) return;
-    const Store* const store = cx.server.stores.of_key(access.db, access.name());
+    const Store* const store = cx.server.maps.store_of_key(access.db, access.name());
     if (store == nullptr || !store->writes() || !store->takes_parts) return;
     const Key key = access.key();
     if (cx.keys.held() != nullptr && !cx.keys.holds(cx.keys.shard_index(key.position))) return;
@@ -230,7 +231,7 @@ void note_store_changes(Context& cx, Args args, OldValues old) {
   if (cx.client.replays || !speaks_for_client(cx.spec)) return note_imported_keys(cx);
   Effects& effects = *cx.keys.effects();
   for (const auto& [name, changed] : changed_keys(cx, args)) {
-    Store* const store = cx.server.stores.of_key(0, name);
+    Store* const store = cx.server.maps.store_of_key(0, name);
     if (store == nullptr || !store->writes()) continue;
     const Key key(name, changed.position);
     Outbox& outbox = cx.server.shards.of(key.position).outbox;
@@ -257,7 +258,7 @@ void note_store_changes(Context& cx, Args args, OldValues old) {
     if (store->source.write != StoreWrite::kThrough) continue;
     TicketPointer ticket = outbox.ticket(key);
     ASSERT(!ticket->has_fired());  // O10: no answer to an earlier change ends this wait
-    effects.add_ticket(std::move(ticket), timeout_of_write_through(cx.server.stores, *store));
+    effects.add_ticket(std::move(ticket), timeout_of_write_through(cx.server, *store));
   }
 }
 

@@ -1,6 +1,7 @@
 #include "executor/stores/store_gate.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/assert.h"
@@ -11,7 +12,6 @@
 #include "executor/admission/request_keys.h"
 #include "executor/stores/loaded_rows.h"
 #include "executor/stores/open_slots.h"
-#include "executor/stores/refused_requests.h"
 #include "executor/stores/write_basis.h"
 #include "keyspace/read_context.h"
 
@@ -62,12 +62,33 @@ std::string send_write_to_target(Server& server, const Store& store, const Key& 
   return waits ? std::string() : std::string(err::kStoreDrains);
 }
 
+// Fails a whole EXEC or script if the server has refused one of its commands for a store's sake
+// (O28). Its write-throughs to SQL stores are then never sent.
+// REQUIRES: the request has run, and its shards are still held.
+void doom_refused_request(Server& server, Effects& effects) {
+  const StoreRequest& request = effects.store_request;
+  if (request.refusal.empty() || request.first_number == 0) return;
+  const Bytes without_code = Bytes(request.refusal).substr(request.refusal.find(' ') + 1);
+  const auto cause = std::make_shared<const std::string>("a command of this request was refused (" +
+                                                         std::string(without_code) + ")");
+  for (const Key& key : effects.outbox_puts()) {
+    const Outbox& outbox = server.shards.of(key.position).outbox;
+    const OutboxEntry* const entry = outbox.find(key.bytes);
+    if (entry == nullptr || !entry->is_through ||
+        !server.maps.store_of(entry->map)->source.is_sql())
+      continue;
+    for (const OutboxStep& step : entry->steps) {
+      if (step.number >= request.first_number) outbox.find_step(step.order)->step->refusal = cause;
+    }
+  }
+}
+
 }  // namespace
 
 // The cases here mirror those of look_at().
 bool read_needs_store(const Server& server, int db, const Key& key, bool is_there,
                       const ReadContext& reading) {
-  const Store* const store = server.stores.of_key(db, key.bytes);
+  const Store* const store = server.maps.store_of_key(db, key.bytes);
   if (store == nullptr) return false;
   if (!is_there && store->source.loads()) return true;
   if (!store->guards_hits || serves_hit(server, *store, key, reading.clock_ms())) return false;
@@ -120,7 +141,7 @@ StoreGate::Verdict StoreGate::judge_request() {
   refuse(needed_rows_.refusal(server_, keys_.now_ms()));
   if (!error_.empty()) return Verdict::kRefused;
   take_tickets();
-  if (server_.stores.follow_some()) own_writes_.begin_command(attempt_.request);
+  if (server_.maps.any_followed()) own_writes_.begin_command(attempt_.request);
   return Verdict::kRuns;
 }
 
@@ -128,7 +149,7 @@ void StoreGate::close() {
   writes_.note_run();
   turns_.note_run();
   if (!is_inner_ && keys_.effects() != nullptr) doom_refused_request(server_, *keys_.effects());
-  if (server_.stores.follow_some()) own_writes_.end_command(attempt_.request, is_inner_);
+  if (server_.maps.any_followed()) own_writes_.end_command(attempt_.request, is_inner_);
   if (wait_ == nullptr || keys_.effects() == nullptr) return;
   const Effects::Tickets tickets = keys_.effects()->take_tickets();
   wait_->tickets.insert(wait_->tickets.end(), tickets.all.begin(), tickets.all.end());
@@ -162,7 +183,7 @@ void StoreGate::refuse(std::string error) {
 void StoreGate::look_at(const KeyAccess& access) {
   if (!speaks_for_client(access.spec)) return;
   const Key key = access.key();
-  Store* const store = error_.empty() ? server_.stores.of_key(access.db, key.bytes) : nullptr;
+  Store* const store = error_.empty() ? server_.maps.store_of_key(access.db, key.bytes) : nullptr;
   // A request that will fail anyway may name keys whose shards are not held.
   if (store == nullptr ||
       (keys_.held() != nullptr && !keys_.holds(keys_.shard_index(key.position))))
@@ -212,15 +233,14 @@ void StoreGate::look_at_value(Store& store, const KeyAccess& access, const Key& 
 
 bool StoreGate::is_only_reported(const Store& store, const Key& key) const {
   return store.mirror != nullptr && keys_.at(key).peek(0, key) &&
-         store.mirror->knowledge_of(key, true) == Mirror::Knowledge::kReported;
+         store.mirror->knowledge_of(key, true) == Knowledge::kReported;
 }
 
 // Whether a key in a mirror's memory must be compared with its row first. That may change the key,
 // so it waits while writes are paused.
 bool StoreGate::must_reload(Store& store, const Key& key) {
   constexpr int64_t kLookMs = 10;
-  if (store.mirror == nullptr ||
-      store.mirror->knowledge_of(key, true) == Mirror::Knowledge::kKnown ||
+  if (store.mirror == nullptr || store.mirror->knowledge_of(key, true) == Knowledge::kKnown ||
       change_for_miss(server_.shards.of(key.position).outbox, key.bytes, keys_.now_ms()))
     return false;
   if (is_inner_) return is_undeclared(key) && !is_only_reported(store, key);
@@ -232,8 +252,7 @@ bool StoreGate::must_reload(Store& store, const Key& key) {
 }
 
 bool StoreGate::is_known_absent(const Store& store, const Key& key) const {
-  return store.mirror != nullptr &&
-         store.mirror->knowledge_of(key, false) == Mirror::Knowledge::kKnown &&
+  return store.mirror != nullptr && store.mirror->knowledge_of(key, false) == Knowledge::kKnown &&
          server_.shards.of(key.position).outbox.unsent(key.bytes) == nullptr;
 }
 
@@ -382,7 +401,7 @@ bool StoreGate::insert_answers() {
   for (const Answer& answer : answers_) {
     const Mirror* const mirror = answer.store->mirror;
     const bool is_beyond_mirror =
-        mirror && mirror->is_full() && !answer.replaces_key && only_reads();
+        mirror && mirror->progress.now().is_full() && !answer.replaces_key && only_reads();
     const bool lends = is_paused || !error.empty() || is_beyond_mirror;
     Keyspace& keyspace = keys_.at(answer.key);
     if (keyspace.peek(0, answer.key)) continue;  // it equals its row, or is named twice
@@ -410,7 +429,7 @@ void StoreGate::note_lost_rows() {
 bool StoreGate::keeps_numbers() {
   if (attempt_.request.spec->type != Type::kJson || store_keys_.empty()) return true;
   for_each_access(attempt_, [&](const KeyAccess& access) {
-    const Store* const store = server_.stores.of_key(access.db, access.name());
+    const Store* const store = server_.maps.store_of_key(access.db, access.name());
     if (store != nullptr && WriteBasis::matters_to(*store) && access.writes() &&
         edits_document(access) && WriteBasis(server_, *store, access.key()).has_rounded_number())
       refuse(kWouldRoundNumber);
@@ -422,7 +441,7 @@ bool StoreGate::keeps_numbers() {
 void StoreGate::take_tickets() {
   for (const Key& key : unstored_keys_) {
     keys_.effects()->add_ticket(server_.shards.of(key.position).outbox.ticket(key),
-                                server_.stores.of_key(0, key.bytes)->tuning.timeout_ms.load());
+                                server_.maps.store_of_key(0, key.bytes)->tuning.timeout_ms.load());
   }
 }
 

@@ -16,13 +16,13 @@
 
 #include "command_api/key_access.h"
 #include "executor/admission/admission_request.h"
+#include "executor/mirror/mirror.h"
 #include "executor/stores/new_rows.h"
 #include "executor/stores/own_writes.h"
 #include "executor/stores/write_checks.h"
 #include "executor/stores/write_turns.h"
 #include "executor/waits/request_wait.h"
 #include "keyspace/maps/shard_maps.h"
-#include "server_state/mirror.h"
 
 namespace cobnut {
 
@@ -30,8 +30,7 @@ namespace cobnut {
 // REQUIRES: store.guards_hits is true.
 inline bool serves_hit(const Server& server, const Store& store, const Key& key, int64_t now_ms) {
   return store.is_open(server.replication.role_epoch.load(), now_ms) &&
-         (store.mirror == nullptr ||
-          store.mirror->knowledge_of(key, true) == Mirror::Knowledge::kKnown) &&
+         (store.mirror == nullptr || store.mirror->knowledge_of(key, true) == Knowledge::kKnown) &&
          (store.source.write != StoreWrite::kThrough ||
           server.shards.of(key.position).outbox.find(key.bytes) == nullptr);
 }
@@ -45,9 +44,8 @@ inline bool needs_no_store(const Request& request, Keys& keys, const Server& ser
   const Key key = request.args.key();
   const Found found = keys.peek(key);
   if (!found) return false;
-  const Store* const store = server.stores.of(found->map());
-  if (store == nullptr)
-    return !server.stores.follow_some() || !keys.at(key).maps().is_reassigning();
+  const Store* const store = server.maps.store_of(found->map());
+  if (store == nullptr) return !server.maps.any_followed() || !keys.at(key).maps().is_reassigning();
   return !store->guards_hits || serves_hit(server, *store, key, keys.at(key).clock_ms());
 }
 

@@ -10,6 +10,7 @@
 
 #include "command_api/key_access.h"
 #include "server_state/server.h"
+#include "server_state/store.h"
 
 namespace cobnut {
 

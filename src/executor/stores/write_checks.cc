@@ -55,12 +55,12 @@ std::string refusal_of_key_fields(const Store& store, const KeyAccess& access) {
 }
 
 // Whether COPY or RESTORE brings a string, and so counts as SET.
-bool brings_string(const Stores& stores, const KeyAccess& access, Keys& keys) {
+bool brings_string(const Maps& maps, const KeyAccess& access, Keys& keys) {
   const Args& args = access.args;
   if (access.spec.flags & kTakesPayload)
     return args[3].empty() || static_cast<rdb::ValueType>(args[3][0]) == rdb::ValueType::kString;
   if (const Found source = keys.peek(Key(args[1]))) return source->type() == Type::kString;
-  const Store* const of_source = stores.of_key(keys.db(), args[1]);
+  const Store* const of_source = maps.store_of_key(keys.db(), args[1]);
   return of_source == nullptr || of_source->type == Type::kString;
 }
 
@@ -70,7 +70,7 @@ const char* values_of(const Store& store) {
 }
 
 // Why the store cannot follow this write; empty: it can.
-std::string refusal_by_store(const Stores& stores, const Store& store, const KeyAccess& access,
+std::string refusal_by_store(const Maps& maps, const Store& store, const KeyAccess& access,
                              Keys& keys) {
   const CommandSpec& spec = access.spec;
   if (spec.flags & kMayYield) return {};
@@ -79,7 +79,7 @@ std::string refusal_by_store(const Stores& stores, const Store& store, const Key
            " is not allowed for a key of a map that writes to a store";
   bool fits = spec.type == store.type;
   if (spec.flags & (kCopiesKey | kTakesPayload)) {
-    fits = store.type == Type::kString && brings_string(stores, access, keys);
+    fits = store.type == Type::kString && brings_string(maps, access, keys);
   } else if (spec.type == Type::kEnd) {
     fits = !access.row_flags.has(KeyFlags::kOw);  // SORT stores a list
   }
@@ -106,7 +106,7 @@ std::string WriteChecks::check(Store& store, const KeyAccess& access, int64_t no
   // EXEC gets these errors from the command itself, as it does WRONGTYPE.
   const bool is_own = &access.spec == attempt_.request.spec;
   std::string error =
-      is_own ? refusal_by_store(attempt_.server.stores, store, access, *attempt_.keys) : "";
+      is_own ? refusal_by_store(attempt_.server.maps, store, access, *attempt_.keys) : "";
   if (!error.empty()) return error;
   error = check_fields(store, access, now_ms);
   if (is_own && !error.empty()) return error;
@@ -190,7 +190,7 @@ void WriteChecks::note_run() {
   };
   for (const Key& key : attempt_.keys->effects()->outbox_puts().subspan(puts_before_)) {
     const MapNumber map = server.maps.in_force().match(0, key.bytes);
-    const Store* const store = server.stores.of(map);
+    const Store* const store = server.maps.store_of(map);
     if (store == nullptr || !store->is_full(server.stores.outbox_of(map)) || is_declared(key))
       continue;
     for (const uint64_t script : script_hashes_) server.stores.note_filled_by(script, *store);

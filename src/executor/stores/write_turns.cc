@@ -125,7 +125,7 @@ void WriteTurns::note_run() {
   wait_->is_atomic = true;
   for (const Key& key : attempt_.keys->effects()->outbox_puts().subspan(*puts_before_)) {
     wait_->note_written(key.bytes);
-    const Store& store = *attempt_.server.stores.of_key(0, key.bytes);
+    const Store& store = *attempt_.server.maps.store_of_key(0, key.bytes);
     const bool is_through = store.source.write == StoreWrite::kThrough;
     if (writer == nullptr) writer = store.marks.get();
     wait_->is_atomic &= is_through && store.source.is_sql() && writer == store.marks.get();

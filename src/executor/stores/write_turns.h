@@ -15,6 +15,7 @@
 #include "command_api/key_access.h"
 #include "executor/admission/admission_request.h"
 #include "executor/waits/request_wait.h"
+#include "server_state/store.h"
 
 namespace cobnut {
 

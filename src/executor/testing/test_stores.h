@@ -5,7 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "executor/mirror/mirror.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut::testing {
 
@@ -37,6 +39,9 @@ struct FakeStore final : Store {
   void note_filled(Bytes) override {}
   StoreStats stats() const override { return {}; }
   Status start(OutboxWriter*) override { return Ok{}; }
+  void set_in_force(bool is_in_force) override {
+    if (mirror != nullptr) mirror->set_in_force(is_in_force);
+  }
   void stop() override {}
   bool has_stopped() const override { return true; }
   void join() override {}

@@ -21,7 +21,6 @@ namespace cobnut {
 namespace {
 
 constexpr size_t kFreeSegmentsMin = tier::kCollectorSegments + 2;
-constexpr int64_t kBackoffMsMin = 10, kBackoffMsMax = 640;
 constexpr size_t kSliceRecords = 64, kSliceBytes = 256 << 10;  // about 100 us
 
 constexpr double kSweepAbove = 0.8;  // share of the file that is live
@@ -147,7 +146,7 @@ void TierCollector::run() {
     if (monotonic_clock_ms() >= resumes_ms && begin_segment()) {
       visit_shards(*current());
       if (end_segment()) continue;
-      resumes_ms = monotonic_clock_ms() + backoff_ms_;
+      resumes_ms = monotonic_clock_ms() + backoff_ms_.pause();
     }
     const bool is_tight = tier_.segments.free_count() < kFreeSegmentsMin;
     tier_.writer.await_write(is_tight ? kShortSleepMs : kSleepMs);
@@ -217,12 +216,11 @@ bool TierCollector::end_segment() {
   const auto has_work = [](const Pass::OfShard& part) { return part.has_work.load(); };
   const bool is_done = pass->has_all_records && std::ranges::none_of(pass->shards, has_work);
   const bool makes_way =
-      pass->is_bad_segment || (!pass->has_all_records && backoff_ms_ == kBackoffMsMax);
+      pass->is_bad_segment || (!pass->has_all_records && backoff_ms_.is_longest());
   if (makes_way || (is_done && pass->swept == 0)) tier_.segments.put_off(pass->segment);
   if (!is_done) tier_.segments.add_tags(pass->segment.address(), pass->swept);
-  backoff_ms_ = is_done || pass->is_bad_segment
-                    ? 0
-                    : std::clamp(2 * backoff_ms_, kBackoffMsMin, kBackoffMsMax);
+  backoff_ms_.grow();
+  if (is_done || pass->is_bad_segment) backoff_ms_.reset();
   tier_.collector_bytes.store(0);
   const MutexLock lock(mutex_);
   has_pass_.store(false);

@@ -16,6 +16,7 @@
 #include <memory>
 #include <span>
 
+#include "base/backoff.h"
 #include "base/mutex.h"
 #include "base/worker.h"
 #include "server_state/server.h"
@@ -54,8 +55,8 @@ class TierCollector {
   Worker worker_;
 
   // -- Used only by the collector thread
-  bool has_swept_ = false;  // true if the last pass was a sweep
-  int64_t backoff_ms_ = 0;  // how long to sleep after the last pass
+  bool has_swept_ = false;       // true if the last pass was a sweep
+  Backoff backoff_ms_{10, 640};  // how long to sleep after the last pass
 
   std::atomic<bool> has_pass_{false};
   Mutex mutex_;  // no other lock is taken while this one is held

@@ -15,6 +15,7 @@
 #include "keyspace/cold/cold_values.h"
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
+#include "server_state/store.h"
 #include "tier/tier.h"
 
 namespace cobnut {
@@ -51,7 +52,7 @@ bool records_whole_value(const Server& server, const KeyAccess& access) {
   if (!access.writes()) return false;
   if (server.maps.in_force().is_refilled(access.db, access.name()))
     return access.needs_old() || !access.flags().has(KeyFlags::kRm | KeyFlags::kReplacesRow);
-  const Store* const store = server.stores.of_key(access.db, access.name());
+  const Store* const store = server.maps.store_of_key(access.db, access.name());
   return store != nullptr && store->writes() && access.needs_old();
 }
 
@@ -164,8 +165,7 @@ void TierGate::find_stubs(bool with_script_keys) {
   });
   if (cold_.size() < 2) return;
   std::ranges::sort(cold_, {}, &Cold::address);
-  const auto same = [](const Cold& a, const Cold& b) { return a.address() == b.address(); };
-  cold_.erase(std::unique(cold_.begin(), cold_.end(), same), cold_.end());
+  cold_.erase(std::ranges::unique(cold_, {}, &Cold::address).begin(), cold_.end());
 }
 
 bool TierGate::refuse(Bytes error) {

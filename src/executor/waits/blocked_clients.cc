@@ -140,8 +140,10 @@ void BlockedClients::wake_fsync_waiters() {
       block.log_position = 0;
     }
     const bool on_disk = block.log_position == 0 || !block.needs_log;
-    const bool on_replicas = block.replicas == 0 || server_.replication.replication->count_with(
-                                                        block.position, true) >= block.replicas;
+    const Replication* const replication = server_.replication.replication;
+    const bool on_replicas =
+        block.replicas == 0 ||
+        (replication != nullptr && replication->count_with(block.position, true) >= block.replicas);
     if (!lost_log && !(on_disk && on_replicas)) {
       fsync_waiters_.push_back(std::move(info));
     } else if (info->blocked.claim(info->blocked.current())) {

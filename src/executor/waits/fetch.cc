@@ -21,26 +21,18 @@ void FetchWait::forget_cold() {
 FetchGate::FetchGate(FetchWait* wait, uint64_t role_epoch) : wait_(wait), role_epoch_(role_epoch) {
   if (!has_waited()) return;
   for (const FetchPointer& fetch : wait->fetches) {
-    if (fetch->has_fired()) outdated_.push_back(fetch);
+    if (!fetch->has_fired() || !fetch->is_outdated) continue;
+    if (fetch->role_epoch == role_epoch && fetch->error.empty()) outdated_.push_back(fetch);
   }
-  std::erase_if(outdated_, [role_epoch](const FetchPointer& fetch) {
-    return !fetch->is_outdated || fetch->role_epoch != role_epoch || !fetch->error.empty();
-  });
-}
-
-std::vector<FetchPointer> FetchGate::outdated_answers(Bytes key) const {
-  std::vector<FetchPointer> answers;
-  for (const FetchPointer& fetch : outdated_) {
-    if (fetch->key == key) answers.push_back(fetch);
-  }
-  return answers;
 }
 
 // An outdated answer is recent enough for the request, but cannot be cached. So the request fetches
 // once more, and uses the outdated answer only if that does not help.
 FetchGate::Asked FetchGate::ask(ValueSource& source, Fetches& fetches, Bytes key, int64_t now_ms) {
-  const std::vector<FetchPointer> outdated =
-      source.lends_outdated() ? outdated_answers(key) : std::vector<FetchPointer>();
+  std::vector<FetchPointer> outdated;
+  for (const FetchPointer& answer : outdated_) {
+    if (answer->key == key && source.lends_outdated()) outdated.push_back(answer);
+  }
   fetches_.insert(fetches_.end(), outdated.begin(), outdated.end());
   const auto fail = [&](std::string error) {
     return outdated.empty() ? Asked{nullptr, std::move(error)} : Asked{outdated.back(), {}};

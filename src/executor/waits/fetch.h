@@ -72,7 +72,6 @@ class FetchGate {
 
  private:
   bool has_waited() const { return wait_ != nullptr && wait_->began_ms != 0; }
-  std::vector<FetchPointer> outdated_answers(Bytes key) const;
 
   FetchWait* const wait_;
   const uint64_t role_epoch_;

@@ -1,6 +1,6 @@
 #include "executor/waits/pause_reason.h"
 
-#include <initializer_list>
+#include <utility>
 
 #include "clients/transaction.h"
 #include "executor/admission/admission_request.h"
@@ -99,17 +99,14 @@ bool may_publish(const PauseCandidate& w) {
 
 // ---- the table
 
-constexpr uint8_t wait_stages(std::initializer_list<DispatchStage> some) {
-  uint8_t all = 0;
-  for (const DispatchStage stage : some) all |= static_cast<uint8_t>(stage);
-  return all;
-}
+constexpr uint8_t wait_stages(auto... stages) { return (std::to_underlying(stages) | ...); }
 
 constexpr uint8_t kEveryStage = UINT8_MAX;
 // A command that has waited for a busy shard was allowed before the pause began, and may still run.
 // Each client has at most one such command. A pause that makes the offset final must stop it too.
-constexpr uint8_t kFromInput = wait_stages(
-    {DispatchStage::kQueue, DispatchStage::kBatch, DispatchStage::kSolo, DispatchStage::kSlice});
+// So must the AOF's pause, because those commands together could fill the disk (W14).
+constexpr uint8_t kFromInput = wait_stages(DispatchStage::kQueue, DispatchStage::kBatch,
+                                           DispatchStage::kSolo, DispatchStage::kSlice);
 
 struct PauseRule {
   PauseReason reason;
@@ -119,7 +116,7 @@ struct PauseRule {
 };
 constexpr PauseRule kWaitRules[] = {
     {PauseReason::kClientPause, WaitKind::kPause, is_paused},
-    {PauseReason::kLogBehind, WaitKind::kDisk, may_write, kFromInput},
+    {PauseReason::kLogBehind, WaitKind::kDisk, may_write},
     {PauseReason::kReplicasBehind, WaitKind::kReplicas, may_write, kFromInput},
     {PauseReason::kSaverBehind, WaitKind::kDisk, may_write, kFromInput},
     {PauseReason::kFailover, WaitKind::kFailover, needs_master},
@@ -132,7 +129,7 @@ constexpr PauseRule kWaitRules[] = {
     {PauseReason::kLeaseLapsed, WaitKind::kLease, lacks_lease},
     {PauseReason::kFormerStores, WaitKind::kStore, may_meet_former_keys},
     {PauseReason::kSubscribersBehind, WaitKind::kSubscribers, may_publish,
-     wait_stages({DispatchStage::kSolo, DispatchStage::kSlice})},
+     wait_stages(DispatchStage::kSolo, DispatchStage::kSlice)},
 };
 
 constexpr bool has_row_for_each_reason() {

@@ -50,20 +50,12 @@ ConditionState disk_has(const Server& server, const ReplyNeeds& needs) {
 }
 
 // Code that changes the state of one of these conditions calls Server::positions_moved()
-// afterwards.
-constexpr ConditionState (*kPositionConditions[])(const Server&, const ReplyNeeds&) = {backups_have,
-                                                                                       disk_has};
-
-// If both conditions are pending, the reply counts as waiting for the disk.
+// afterwards. If both are pending, the reply counts as waiting for the disk.
 ConditionState standing_of(const Server& server, const ReplyNeeds& needs) {
-  ConditionState worst;
-  if (!needs.positions.any() && needs.kernel == 0) return worst;
-  for (const auto condition : kPositionConditions) {
-    const ConditionState standing = condition(server, needs);
-    if (standing.is > worst.is) worst = standing;
-    if (standing.is == ConditionState::Is::kPending) worst.kind = standing.kind;
-  }
-  return worst;
+  if (!needs.positions.any() && needs.kernel == 0) return {};
+  const ConditionState backups = backups_have(server, needs);
+  const ConditionState disk = disk_has(server, needs);
+  return backups.is > disk.is || backups.is == ConditionState::Is::kLost ? backups : disk;
 }
 
 bool has_lapsed(const ClusterState& cluster) {
@@ -119,9 +111,9 @@ bool ReplyGate::waits_for_lease(Session& session) {
   const bool lapsed = has_lapsed(server_.cluster);
   if (server_.cluster.lease_losses.load() != needs.lease_losses) {
     log::verbose("cluster",
-                 "client %s is closed without its replies: this node may have lost its slots "
+                 "client {} is closed without its replies: this node may have lost its slots "
                  "before they were made",
-                 session.info().address.c_str());
+                 session.info().address);
     counters_.count_error(ErrorKind::kClusterDown);
     drop_replies(session, {});
   } else if (lapsed) {

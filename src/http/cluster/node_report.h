@@ -1,5 +1,5 @@
-// What the console reads from the INFO of a node. The node may be an older Cobnut, a Redis or a
-// Valkey, so any field may be absent. Any thread, no state.
+// What the console reads from the INFO of a node. The node may also be a Redis or a Valkey, so any
+// field may be absent. Any thread, no state.
 #pragma once
 
 #include <cstddef>

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "config/console_address.h"
 #include "resp/request_encoder.h"
 #include "server_state/cluster.h"
@@ -81,7 +82,7 @@ void ClusterSurvey::ask(const NodeView& node, Surveyed& surveyed, int64_t now_ms
   }
   surveyed.is_probe = now_ms < surveyed.retry_ms;
   if (surveyed.is_probe && !surveyed.accepts_probes) return;
-  if (surveyed.is_probe) route.login.clear();
+  if (surveyed.is_probe) route.login = {};
   surveyed.asked_ms = now_ms;
   // With a limit of 0, an exchange takes only a small reply.
   surveyed.request = std::make_shared<search_service::Exchange>(

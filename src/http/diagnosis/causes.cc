@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "http/diagnosis/group_causes.h"
 
@@ -284,9 +285,9 @@ MaybeCause cause_in_mirror(const std::string& name, const MirrorStats& mirror) {
         mirror.method == MirrorMethod::kCompare ? "So its rows can be older than that. "
         : mirror.method == MirrorMethod::kPoll  ? "So its queries fail at times. "
                                                 : "So its queries fail after a reset. ";
-    return Cause{"The mirror " + name + " cannot compare its table within max-stale.",
-                 effect + "A max-stale of " + std::to_string(mirror.holding_ms / 1000 + 1) +
-                     " s would hold."};
+    return Cause{
+        "The mirror " + name + " cannot compare its table within max-stale.",
+        formatted("{}A max-stale of {} s would hold.", effect, mirror.holding_ms / 1000 + 1)};
   }
   if (mirror.state == MirrorState::kFailing && mirror.serves) {
     return Cause{"The mirror " + name + " cannot load all rows.",

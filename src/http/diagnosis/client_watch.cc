@@ -3,11 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server_state/server.h"
-
 namespace cobnut::http {
-
-void ClientWatch::look(const Server& server, int64_t now_ms) { look(server.counters, now_ms); }
 
 void ClientWatch::look(std::span<const LoopCounters> loops, int64_t now_ms) {
   ClientImpact now;

@@ -12,10 +12,6 @@
 #include "metrics/counters.h"
 #include "metrics/wait_kind.h"
 
-namespace cobnut {
-struct Server;
-}
-
 namespace cobnut::http {
 
 struct ClientImpact {
@@ -30,7 +26,6 @@ class ClientWatch {
   static constexpr size_t kRecentLooks = 3;
 
   // About once a second, with the monotonic time.
-  void look(const Server& server, int64_t now_ms);
   void look(std::span<const LoopCounters> loops, int64_t now_ms);
 
   const ClientImpact& latest() const { return looks_.front(); }

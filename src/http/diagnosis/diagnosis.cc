@@ -3,18 +3,21 @@
 #include <sys/statvfs.h>
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "http/diagnosis/causes.h"
 #include "http/diagnosis/group_causes.h"
-#include "http/diagnosis/slow_requests.h"
 #include "memory/process_memory.h"
+#include "metrics/request_report.h"
 #include "metrics/wait_texts.h"
 #include "server_state/cluster.h"
+#include "server_state/memory_curves.h"
 
 namespace cobnut::http {
 namespace {
@@ -139,14 +142,31 @@ std::vector<Diagnosis> diagnose_clients(const Symptoms& now, Diagnosis::Level le
   return found;
 }
 
+// Returns nothing if no request of the last seconds took kSlowRequestMs or longer.
 std::optional<Diagnosis> diagnose_slow_requests(const Symptoms& now) {
-  const std::optional<SlowRequests> slow = recent_slow_requests(now.history);
-  if (!slow) return std::nullopt;
-  const WaitKind kind = slow->largest_part;
+  const std::deque<Sample>& samples = now.history.seconds();
+  const size_t recent = std::min(samples.size(), ClientWatch::kRecentLooks);
+  double seconds = 0, requests = 0;
+  TimeParts us;
+  for (size_t i = samples.size() - recent; i < samples.size(); i++) {
+    const Sample& sample = samples[i];
+    seconds += sample.seconds;
+    requests += sample.value("cobnut_requests_slow") * sample.seconds;
+    for (const auto& [kind, rate] : sample.slow_parts)
+      us.values[kind] += static_cast<uint64_t>(double{rate} * sample.seconds);
+  }
+  const auto count = static_cast<uint64_t>(std::llround(requests));
+  if (count == 0 || us.total() == 0) return std::nullopt;
+  const double mean_ms = static_cast<double>(us.total()) / 1000 / requests;
+  const WaitKind kind = us.largest();
+  const std::string finding = count_in_words(count, "request", "requests") + " in the last " +
+                              fixed_point_text(seconds, 0) + " seconds took about " +
+                              duration_in_words(mean_ms) + ", mostly " + activity_in_words(kind) +
+                              ".";
   const auto* const row = std::ranges::find(kWaitHarms, kind, &Harm<WaitKind>::kind);
   Harm<WaitKind> harm = wait_harm(kind, row != std::end(kWaitHarms) ? row->find_cause : nullptr);
   harm.level = Diagnosis::Level::kWarning;
-  return explain_harm(harm, slow->finding, now);
+  return explain_harm(harm, finding, now);
 }
 
 std::optional<Diagnosis> diagnose_process(const Symptoms& now) {
@@ -160,7 +180,7 @@ std::optional<Diagnosis> diagnose_process(const Symptoms& now) {
     return Diagnosis{level, "Stopping.", "The server waits for its replicas and for the disk."};
   if (now.readiness == Readiness::kLoading) {
     const uint64_t percent = now.stats.loaded_bytes * 100 / (now.stats.loading_bytes + 1);
-    return Diagnosis{level, "Loading: " + std::to_string(percent) + " % done.",
+    return Diagnosis{level, formatted("Loading: {} % done.", percent),
                      "Clients get the error LOADING until all keys are there."};
   }
   const uint64_t threads = now.clients.waiting[static_cast<size_t>(WaitKind::kThread)];

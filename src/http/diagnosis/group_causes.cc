@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/text.h"
 #include "config/option_table.h"
 #include "server_state/failover_group.h"
 

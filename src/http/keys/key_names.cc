@@ -1,6 +1,5 @@
 #include "http/keys/key_names.h"
 
-#include <charconv>
 #include <cstdint>
 
 #include "base/text.h"
@@ -18,19 +17,6 @@ std::string link_of_key(Bytes key) {
     }
   }
   return link;
-}
-
-std::string key_of_link(Bytes link) {
-  std::string key;
-  while (!link.empty()) {
-    const char* const at = link.data();
-    uint8_t byte = 0;
-    const bool is_escape =
-        link.size() >= 3 && *at == '%' && std::from_chars(at + 1, at + 3, byte, 16).ptr == at + 3;
-    key += is_escape ? static_cast<char>(byte) : *at;
-    link.remove_prefix(is_escape ? 3 : 1);
-  }
-  return key;
 }
 
 Json named_key_json(Bytes name, bool is_truncated, int db, Json::Members members) {

@@ -15,8 +15,8 @@ inline Bytes truncate_name(Bytes key) { return key.substr(0, kLinkedNameBytesMax
 inline bool is_truncated_name(Bytes name) { return name.size() > kLinkedNameBytesMax; }
 
 // A URL's parameters hold only UTF-8. So in a link, `%` and all but printable ASCII become `%xx`.
+// percent_decoded() gives the key again.
 std::string link_of_key(Bytes key);
-std::string key_of_link(Bytes link);
 
 // An object with `name`, `db` and these members. It has `link` unless the name can serve as that.
 Json named_key_json(Bytes name, bool is_truncated, int db, Json::Members members);

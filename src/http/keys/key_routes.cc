@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "http/keys/key_browser.h"
 #include "http/keys/key_names.h"
 #include "http/keys/stream_groups.h"
@@ -31,13 +32,8 @@ class CpuStopwatch {
   int64_t began_us_ = monotonic_clock_us(), cpu_before_us_ = thread_cpu_us();
 };
 
-Bytes key_parameter(const HttpRequest& request, Bytes name, Bytes fallback) {
-  const auto found = request.query.find(name);
-  return found == request.query.end() || found->second.empty() ? fallback : Bytes(found->second);
-}
-
 std::optional<int> database_parameter(const Server& server, const HttpRequest& request) {
-  const std::optional<int64_t> db = parse_int(key_parameter(request, "db", "0"));
+  const std::optional<int64_t> db = parse_int(request.parameter("db", "0"));
   if (!db || *db < 0 || *db >= server.shards[0]->keyspace.databases()) return std::nullopt;
   return static_cast<int>(*db);
 }
@@ -118,8 +114,8 @@ std::optional<HttpResponse> KeyRoutes::answer(Bytes name, const HttpRequest& req
 HttpResponse KeyRoutes::answer_browse(const HttpRequest& request,
                                       const KeyPermissions& permissions) {
   const std::optional<int> db = database_parameter(server_, request);
-  const std::optional<uint64_t> cursor = parse_uint(key_parameter(request, "cursor", "0"));
-  const Bytes pattern = key_parameter(request, "match", "*");
+  const std::optional<uint64_t> cursor = parse_uint(request.parameter("cursor", "0"));
+  const Bytes pattern = request.parameter("match", "*");
   if (!db) return no_such_database();
   if (!cursor) return {HttpStatus::kBadRequest, "The cursor is not a number.\n"};
   if (pattern.size() > BrowseRequest::kPatternBytesMax)
@@ -140,7 +136,7 @@ HttpResponse KeyRoutes::answer_key(const HttpRequest& request, const KeyPermissi
   const std::optional<int> db = database_parameter(server_, request);
   if (!db) return no_such_database();
   const CpuStopwatch watch;
-  const std::string key = key_of_link(key_parameter(request, "key", ""));
+  const std::string key = percent_decoded(request.parameter("key"));
   Json::Members members = describe_key(server_, permissions, *db, key);
   members.emplace_back("pauseMs", watch.pause_ms());
   return members_response(members);

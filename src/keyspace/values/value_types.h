@@ -23,8 +23,7 @@ enum class Type : uint8_t {
   kEnd
 };
 
-// Redis and Valkey have these types as modules. Which releases of Cobnut lack a type is a
-// different question, which server_state/feature_table.h answers.
+// Redis and Valkey have these types as modules.
 constexpr bool is_module_type(Type type) { return type == Type::kJson || type == Type::kBloom; }
 
 struct TypeRow {

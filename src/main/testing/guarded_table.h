@@ -45,7 +45,7 @@ class GuardedTable {
       "object|freq",
       // They show durations, or when the allocator and the buffers were last used.
       "acl|log", "client|info", "client|list", "commandlog", "info", "latency", "memory",
-      "object|idletime", "slowlog",
+      "map.entry", "object|idletime", "slowlog",
       // A step ends after some microseconds, or at a shard that is busy at that moment.
       "scan"};
 

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/numbers.h"
 #include "executor/locks/shard_guard.h"
+#include "keyspace/upkeep.h"
 #include "main/testing/request_generator.h"
 #include "main/testing/socketless_server.h"
 #include "rdb/codec.h"
@@ -185,6 +186,17 @@ class PipelineTwin {
     }
     const FrozenClock earlier(kNowS - 1);
     administer(requests);
+    free_dropped_values();
+  }
+
+  // A real server does that on its timer.
+  void free_dropped_values() {
+    for (Shard* shard : node_.server.shards) {
+      const auto free_all = [shard] {
+        while (shard->keyspace.upkeep().free_piece()) continue;
+      };
+      ASSERT(try_with_shard(node_.server, shard->lock.id(), free_all));
+    }
   }
 
   // All servers of a process share their scripts and functions.

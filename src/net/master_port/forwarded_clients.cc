@@ -37,8 +37,8 @@ bool ForwardedClients::dismiss_lost(const GroupView& before, const GroupView& af
     };
     if (!peer.is_reachable || std::ranges::any_of(after.peers, is_still_there)) continue;
     if (!dismiss_routes(route_prefix(peer.token))) continue;
-    log::info("net", "the member %s port %d is gone, so the clients that it forwarded are closed",
-              printable(peer.host).c_str(), peer.port_for(false));
+    log::info("net", "the member {} port {} is gone, so the clients that it forwarded are closed",
+              printable(peer.host), peer.port_for(false));
     has_dismissed = true;
   }
   return has_dismissed;

@@ -134,7 +134,7 @@ void MasterPort::follow_stop() {
   const bool withdraws = expects_stop_ && !view_->is_master();
   if (is_stopping_ || std::exchange(is_withdrawn_, withdraws) == withdraws) return;
   const Status listens = listen(withdraws ? std::vector<std::string>() : bind_);
-  if (!listens.ok()) log::warning("net", "master-port: %s", listens.error().c_str());
+  if (!listens.ok()) log::warning("net", "master-port: {}", listens.error());
 }
 
 Status MasterPort::listen(const std::vector<std::string>& addresses) {
@@ -145,7 +145,7 @@ Status MasterPort::listen(const std::vector<std::string>& addresses) {
 }
 
 void MasterPort::on_accept_error(int error) {
-  log::warning("net", "master-port cannot accept a connection: %s; trying again in a moment",
+  log::warning("net", "master-port cannot accept a connection: {}; trying again in a moment",
                strerror(error));
   listeners_tick_ms_ = loop_.now_ms() + kTickMs;
 }
@@ -334,8 +334,8 @@ void MasterPort::on_preface(int fd, const Preface& preface) {
     return admit_forwarded(fd, preface);
   }
   if (problem != nullptr) {
-    log::verbose("net", "a connection that %s has forwarded is closed: %s",
-                 peer_of(fd, false).address.c_str(), problem);
+    log::verbose("net", "a connection that {} has forwarded is closed: {}",
+                 peer_of(fd, false).address, problem);
   }
   ::close(fd);
 }

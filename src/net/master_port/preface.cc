@@ -22,14 +22,6 @@ bool consists_of(Bytes word, Bytes allowed) {
   return !word.empty() && word.find_first_not_of(allowed) == Bytes::npos;
 }
 
-std::vector<Bytes> words_of(Bytes line) {
-  std::vector<Bytes> words;
-  for (size_t blank = 0; (blank = line.find(' ')) != Bytes::npos; line.remove_prefix(blank + 1))
-    words.push_back(line.substr(0, blank));
-  words.push_back(line);
-  return words;
-}
-
 }  // namespace
 
 std::string format_preface(const Preface& preface) {
@@ -40,8 +32,9 @@ std::string format_preface(const Preface& preface) {
 }
 
 std::optional<Preface> parse_preface(Bytes line) {
-  if (line.size() > kPrefaceBytesMax || !line.ends_with('\n')) return std::nullopt;
-  const std::vector<Bytes> words = words_of(line.substr(0, line.size() - 1));
+  if (line.size() > kPrefaceBytesMax || !line.ends_with('\n') || line.ends_with(" \n"))
+    return std::nullopt;
+  const std::vector<Bytes> words = split_parts<Bytes>(line.substr(0, line.size() - 1), ' ');
   if (words.size() < 4 || words[0] != kMagic || !consists_of(words[2], kHexDigits) ||
       !consists_of(words[3], kHexDigits))
     return std::nullopt;

@@ -38,8 +38,7 @@ struct Preface {
 std::string format_preface(const Preface& preface);
 std::optional<Preface> parse_preface(Bytes line);  // `line` includes its line feed.
 
-// Returns hex digits that stand for the running process with this token, and do not reveal it. The
-// routes of version 0.6.0 lack them.
+// Returns hex digits that stand for the running process with this token, and do not reveal it.
 std::string route_prefix(Bytes token);
 
 std::string encode_token(Bytes token);

@@ -33,8 +33,8 @@ Route::Route(const Parts& parts, PeerView master, Bytes own_token)
       master_(std::move(master)),
       id_(route_prefix(own_token) + random_hex(kIdDigits)) {
   if (master_.master_port != 0) return;
-  log::warning("net", "the master %s has no master-port, so no client can be forwarded to it",
-               printable(master_.host).c_str());
+  log::warning("net", "the master {} has no master-port, so no client can be forwarded to it",
+               printable(master_.host));
 }
 
 bool Route::leads_to(const PeerView& peer) const {
@@ -76,9 +76,8 @@ void Route::on_probed(Result<int> socket) {
   } else {
     note_failure();
     if (!std::exchange(has_warned_, true)) {
-      log::warning("net", "cannot forward clients to the master %s port %d: %s; trying again",
-                   printable(master_.host).c_str(), master_.master_port,
-                   printable(socket.error()).c_str());
+      log::warning("net", "cannot forward clients to the master {} port {}: {}; trying again",
+                   printable(master_.host), master_.master_port, printable(socket.error()));
     }
   }
   // The callback that runs now belongs to the probe, which therefore ends later.

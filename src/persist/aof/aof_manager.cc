@@ -18,9 +18,9 @@
 #include "persist/aof/files/off_mark.h"
 #include "persist/aof/replay/log_start.h"
 #include "persist/aof/replay/redis_files.h"
-#include "persist/aof/replay/unfinished_copies.h"
 #include "persist/snapshot/aof_import.h"
 #include "persist/snapshot/dump_file.h"
+#include "server_state/stores.h"
 
 namespace cobnut::aof {
 namespace {
@@ -30,12 +30,6 @@ constexpr uint64_t kShortDiskBytes = 4 << 20;  // free space, for a lower min-fr
 
 std::string directory_of(const Options& options) { return options.dir + "/log"; }
 
-FsyncPolicy fsync_policy_of(AppendFsync policy) {
-  return policy == AppendFsync::kAlways ? FsyncPolicy::kAlways
-         : policy == AppendFsync::kNo   ? FsyncPolicy::kNever
-                                        : FsyncPolicy::kEverySecond;
-}
-
 OnCorruption on_corruption(LogCorrupt option) {
   return option == LogCorrupt::kCut    ? OnCorruption::kCut
          : option == LogCorrupt::kSkip ? OnCorruption::kSkip
@@ -44,9 +38,9 @@ OnCorruption on_corruption(LogCorrupt option) {
 
 void warn_of_turned_off_log(const Options& options) {
   log::warning("aof",
-               "the AOF in %s was loaded. It lacks the changes that were made with appendonly no "
+               "the AOF in {} was loaded. It lacks the changes that were made with appendonly no "
                "after its end",
-               directory_of(options).c_str());
+               directory_of(options));
 }
 
 }  // namespace
@@ -71,11 +65,10 @@ Options AofManager::options_now() const {
 }
 
 void AofManager::copy_options(const Options& options) {
-  writer_.set_fsync_policy(fsync_policy_of(options.appendfsync));
+  writer_.set_fsync_policy(options.appendfsync);
   writer_.set_free_least(options.min_free_disk);
   always_.store(options.appendfsync == AppendFsync::kAlways);
-  compactor_.set_limits({.least_bytes = options.auto_aof_rewrite_min_size,
-                         .percent = static_cast<uint64_t>(options.auto_aof_rewrite_percentage)});
+  compactor_.set_limits(options);
 }
 
 // ---- the start
@@ -148,7 +141,7 @@ Status AofManager::write_on(const Options& options, const LoadedLog& begun,
   RETURN_IF_ERROR(writes);
   compactor_.resume_after(begun.live_bytes, begun.has_locations);
   compactor_.walk().resume_after(begun.swaps, begun.fragmented);
-  if (!begun.removals.empty()) feed_.write_for_log(begun.removals, kFirstFormat);
+  if (!begun.removals.empty()) feed_.write_for_log(begun.removals);
   if (had_unlogged || (lacks_keys && begun.checkpoint))
     forget_unlogged_keys(server_.maps.in_force());
   judge_outbox(directory_of(options), begun.ends_cleanly);
@@ -161,7 +154,7 @@ void AofManager::judge_outbox(const std::string& directory, bool ends_cleanly) {
   server_.stores.has_read_log = !is_snapshot;
   server_.stores.has_all_changes = ends_cleanly && !is_snapshot;
   const std::string records = set_aside_at_start(server_, is_snapshot);
-  if (!records.empty()) feed_.write_for_log(records, kOutboxFormat);
+  if (!records.empty()) feed_.write_for_log(records);
   is_snapshot_ = is_snapshot;
 }
 
@@ -177,9 +170,9 @@ void AofManager::unmark_snapshot() {
 Status AofManager::load_dump_instead(const Options& options, DumpSaver& saver,
                                      std::unique_ptr<LogDirectory> directory) {
   log::info("aof",
-            "%s was saved after the AOF in %s was turned off, so it is loaded instead, and a new "
+            "{} was saved after the AOF in {} was turned off, so it is loaded instead, and a new "
             "AOF is started",
-            options.dbfilename.c_str(), directory->path().c_str());
+            options.dbfilename, directory->path());
   RETURN_IF_ERROR(saver.load_at_start(&checkpoint_));
   auto number = directory->next_number();
   RETURN_IF_ERROR(number);
@@ -191,17 +184,17 @@ std::string AofManager::warn_of_unread(const Options& options) {
   if (unread.empty()) return unread;
   log::warning(
       "aof",
-      "%s is newer than %s, and is not read, since appendonly is no. To load its keys, stop this "
+      "{} is newer than {}, and is not read, since appendonly is no. To load its keys, stop this "
       "server and start it with appendonly yes; CONFIG SET appendonly yes replaces them",
-      unread.c_str(), options.dbfilename.c_str());
+      unread, options.dbfilename);
   return unread;
 }
 
 void AofManager::warn_of(const std::string& newer) const {
   log::warning("aof",
-               "%s is newer than the AOF in %s, which was loaded. To load what Redis has written, "
+               "{} is newer than the AOF in {}, which was loaded. To load what Redis has written, "
                "stop this server, move that directory away and start again",
-               newer.c_str(), path().c_str());
+               newer, path());
 }
 
 // The damage goes with its files. Until then, a start with log-corrupt stop would find it again.
@@ -390,11 +383,11 @@ void AofManager::watch_suspension() {
 // Old values must not come back when the persistence of a map is turned on again. No reply about
 // such a map waits for the disk, so this waits instead. REQUIRES: all shards are held.
 void AofManager::forget_unlogged_keys(const MapTable& maps) {
-  feed_.write_for_log(clear_records(maps), kSecondFormat);
+  feed_.write_for_log(clear_records(maps));
   compactor_.walk().spoil_partial_copy();  // These records may delete its first parts.
   if (const Status settled = settle(); !settled.ok()) {
-    log::warning("aof", "the AOF may still hold keys of a map without persistence: %s",
-                 settled.error().c_str());
+    log::warning("aof", "the AOF may still hold keys of a map without persistence: {}",
+                 settled.error());
   }
 }
 
@@ -429,7 +422,9 @@ Status AofManager::follow(const Options& before, const Options& after) {
     return status;
   }
   server_.aof.gates_replies.store(after.appendonly && always_.load());
-  release_all();
+  // Every waiting client checks whether it still has to wait.
+  server_.positions_moved();
+  server_.resume_clients();
   return Ok{};
 }
 
@@ -483,9 +478,9 @@ Status AofManager::change_directory(const Options& options) {
   compactor_.begin();  // also after an error, which has ended the one that ran
   if (!begun.ok()) return config_set_failed("dir", begun.error());
   log::info("aof",
-            "the AOF continues in %s; when INFO shows aof_rewrite_in_progress:0 and "
-            "aof_rewrite_scheduled:0, %s is no longer needed",
-            after.c_str(), before.c_str());
+            "the AOF continues in {}; when INFO shows aof_rewrite_in_progress:0 and "
+            "aof_rewrite_scheduled:0, {} is no longer needed",
+            after, before);
   return Ok{};
 }
 
@@ -531,12 +526,6 @@ Status AofManager::begin_anew() {
   Status begun = begin_beside_data(path());
   compactor_.begin();  // also after an error, which has ended the one that ran
   return begun;
-}
-
-// Makes every waiting client check whether it still has to wait.
-void AofManager::release_all() {
-  server_.positions_moved();
-  server_.resume_clients();
 }
 
 }  // namespace cobnut::aof

@@ -101,7 +101,6 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   Status change_directory(const Options& options);
   Status begin_beside_data(const std::string& path);
   void turn_off(const Options& before);
-  void release_all();
   std::string path() const;
   void set_path(const std::string& path);
   bool has_data() const;

@@ -32,7 +32,7 @@ void AofManager::begin_single_rewrite() {
   }
   const Options& options = server_.options.current();
   if (const Status begun = begin_recording(options); !begun.ok()) {
-    log::warning("aof", "BGREWRITEAOF failed: %s", begun.error().c_str());
+    log::warning("aof", "BGREWRITEAOF failed: {}", begun.error());
     server_.aof.compaction_ok.store(false);
     server_.aof.compaction_scheduled.store(false);
     single_rewrite_.store(SingleRewrite::kNone);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/quoting.h"
@@ -23,6 +24,7 @@
 #include "persist/snapshot/aof_dialect.h"
 #include "persist/snapshot/dump_file.h"
 #include "persist/snapshot/skipped_commands.h"
+#include "server_state/compression.h"
 
 namespace cobnut {
 namespace {
@@ -43,8 +45,7 @@ Result<std::vector<AofPart>> read_manifest(const std::string& path, const std::s
   if (!file.ok()) return Error{path + ": " + file.error()};
   std::vector<AofPart> parts;
   for (Bytes rest = (*file)->bytes(); !rest.empty();) {
-    const Bytes line = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(std::min(rest.size(), line.size() + 1));
+    const Bytes line = take_until(rest, '\n');
     if (line.empty() || line[0] == '#') continue;
     const auto argv = split_quoted(line);
     AofPart part;
@@ -193,7 +194,7 @@ class Importer {
       const AofRequests::Next next = requests.next(&argv);
       if (!file.problem().empty()) return Ok{};  // the caller looks at it
       if (next == AofRequests::Next::kMalformed)
-        return Error{"no command can be read at byte " + std::to_string(at) + " of its commands"};
+        return Error{formatted("no command can be read at byte {} of its commands", at)};
       const bool torn =
           next == AofRequests::Next::kTorn || (next == AofRequests::Next::kEnd && in_transaction_);
       if (torn) return note_torn_end(is_last);
@@ -333,8 +334,6 @@ class ShardsAtImport {
     }
     unlock_shards(server_, server_.shards.all());
   }
-  ShardsAtImport(const ShardsAtImport&) = delete;
-  ShardsAtImport& operator=(const ShardsAtImport&) = delete;
 
  private:
   Server& server_;
@@ -378,16 +377,15 @@ Result<bool> import_aof(Server& server, const std::string& directory, const AofI
     RETURN_IF_ERROR(importer.add(part.path, &part == &parts.back()));
   }
   if (importer.failures() > 0) {
-    log::warning("aof", "%llu commands of the append-only file failed, the first one: %s",
-                 static_cast<unsigned long long>(importer.failures()),
-                 importer.first_failure().c_str());
+    log::warning("aof", "{} commands of the append-only file failed, the first one: {}",
+                 importer.failures(), importer.first_failure());
   }
   if (const uint64_t skipped = server.saving.commands_skipped.load(); skipped > 0) {
-    log::warning("aof", "skip-unsupported-keys has left out %llu commands of the append-only file",
-                 static_cast<unsigned long long>(skipped));
+    log::warning("aof", "skip-unsupported-keys has left out {} commands of the append-only file",
+                 skipped);
   }
-  log::info("aof", "Redis's append-only file is loaded files=%zu ms=%lld", parts.size(),
-            static_cast<long long>(monotonic_clock_ms() - began_ms));
+  log::info("aof", "Redis's append-only file is loaded files={} ms={}", parts.size(),
+            monotonic_clock_ms() - began_ms);
   return true;
 }
 

@@ -21,7 +21,7 @@
 #include "rdb/file_writer.h"
 #include "rdb/member_range.h"
 #include "rdb/sliced_record.h"
-#include "server_state/feature_table.h"
+#include "server_state/compression.h"
 #include "server_state/missing_indexes.h"
 
 namespace cobnut {
@@ -97,24 +97,21 @@ Status write_database(Server& server, int db, bool includes_expired, rdb::FileWr
   return cold.flush();
 }
 
-// Collections without elements, which bugs of old servers have left in files. Redis and Valkey
-// leave them out too.
-struct Empties {
-  uint64_t count = 0;
-  void note(Bytes key) {
+// What a load has seen of the keys so far.
+struct Tally {
+  // Notes a collection without elements, which bugs of old servers have left in files. Redis and
+  // Valkey leave them out too.
+  void note_empty(Bytes key) {
     constexpr uint64_t kNamed = 10;
-    if (++count <= kNamed) {
-      log::warning("save", "a key whose value has no elements is skipped: %s",
-                   log::user_data(key, 128).c_str());
-    } else if (count == kNamed + 1) {
+    if (++empties <= kNamed) {
+      log::warning("save", "a key whose value has no elements is skipped: {}",
+                   log::user_data(key, 128));
+    } else if (empties == kNamed + 1) {
       log::warning("save", "there are more such keys");
     }
   }
-};
 
-// What a load has seen of the keys so far.
-struct Tally {
-  Empties empties;
+  uint64_t empties = 0;
   uint64_t expired = 0;
   bool keeps_all = true;  // nothing can have been left out as expired
 };
@@ -135,13 +132,13 @@ bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader&
   server.shards.of(key.position).repacker.compress_loaded();  // first, as in log_applier.cc
   rdb::Loaded loaded(keyspace, file_key.db, key.bytes);
   if (!rdb::load(in, file_key.type, server.options.current(), loaded)) {
-    if (loaded.empty) tally->empties.note(file_key.name);
+    if (loaded.empty) tally->note_empty(file_key.name);
     return loaded.empty;
   }
   if (file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms()) return true;
   const Found old = keyspace.peek(file_key.db, key);
   if (old && !how.replaces) return false;
-  server.features.note(features_of(loaded));
+  if (loaded.is_extended_stream) server.replication.note_extended_stream();
   const int64_t expiry_ms = file_key.expiry_ms == -1 ? kNoExpiry : file_key.expiry_ms;
   if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) !=
       WriteResult::kOk)
@@ -242,8 +239,8 @@ Status accept_unsupported(Server& server, const rdb::UnsupportedKeys& unsupporte
   if (unsupported.keys() > 0) {
     if (!how.skips_unsupported && !server.options.current().skip_unsupported_keys)
       return Error{unsupported.refusal()};
-    log::warning("save", "skip-unsupported-keys has left out keys: %s",
-                 unsupported.describe("The next save will lack them too").c_str());
+    log::warning("save", "skip-unsupported-keys has left out keys: {}",
+                 unsupported.describe("The next save will lack them too"));
   }
   server.saving.keys_skipped.store(unsupported.keys());
   return Ok{};
@@ -270,9 +267,9 @@ Result<rdb::FileInfo> load_bytes(Server& server, rdb::FileInput& file, const Dum
   RETURN_IF_ERROR(accept_unsupported(server, info->unsupported, how));
   for (const std::string& module : info->skipped_modules) {
     log::warning("save",
-                 "the auxiliary data of the module type %s are skipped, because this server lacks "
+                 "the auxiliary data of the module type {} are skipped, because this server lacks "
                  "the module",
-                 module.c_str());
+                 module);
   }
   server.compression.end_loading();
   server.saving.keys_expired.store(tally.expired);

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/machine_memory.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "base/yield.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
@@ -22,13 +23,14 @@
 #include "persist/snapshot/dump_file.h"
 #include "persist/snapshot/staged_dump.h"
 #include "persist/snapshot/warm_snapshot.h"
+#include "server_state/compression.h"
 #include "server_state/loaded_hashes.h"
 
 namespace cobnut {
 namespace {
 
 // The pauses after a failure.
-constexpr int64_t kSavePauseMsMin = 5000, kSnapshotPauseMsMin = 1000, kDumpPauseMsMax = 60'000;
+constexpr int64_t kSavePauseMsMin = 5000, kDumpPauseMsMax = 60'000;
 
 constexpr int64_t kSnapshotFirstMs = 1000;  // that BGSAVE waits for one that was refused
 
@@ -48,9 +50,9 @@ void warn_of_stale_dump(const Options& options, const std::string& path) {
   struct stat about {};
   if (options.appendonly || saves_dump(options) || stat(path.c_str(), &about) != 0) return;
   log::warning("save",
-               "%s was written %s ago, and no save point renews it: each start brings its old "
+               "{} was written {} ago, and no save point renews it: each start brings its old "
                "values back. Delete the file, or set save or appendonly",
-               path.c_str(), age_in_words(now_s() - about.st_mtime).c_str());
+               path, age_in_words(now_s() - about.st_mtime));
 }
 
 }  // namespace
@@ -103,12 +105,11 @@ Status DumpSaver::save() {
   const int64_t began_ms = monotonic_clock_ms();
   Status written = write_dump(server_, path);
   if (!written.ok()) {
-    log::warning("save", "saving failed: %s", written.error().c_str());
+    log::warning("save", "saving failed: {}", written.error());
     return written;
   }
   saved(before);
-  log::info("save", "%s is written ms=%lld", path.c_str(),
-            static_cast<long long>(monotonic_clock_ms() - began_ms));
+  log::info("save", "{} is written ms={}", path, monotonic_clock_ms() - began_ms);
   return written;
 }
 
@@ -117,7 +118,7 @@ Status DumpSaver::reload(const Reload& how) {
   if (how.flush) drop_everything(server_);
   auto loaded = load_dump(server_, dump_path(server_.options.current()), {.replaces = how.merge});
   if (!loaded.ok()) {
-    log::warning("save", "DEBUG RELOAD: %s", loaded.error().c_str());
+    log::warning("save", "DEBUG RELOAD: {}", loaded.error());
     return Error{"Error trying to load the RDB dump, check server logs."};
   }
   server_.saving.changes_saved.store(changes());
@@ -145,7 +146,7 @@ Status DumpSaver::load_at_start(std::optional<ReplicationCheckpoint>* checkpoint
 // replica may go on from the old offset.
 bool DumpSaver::load_warm_snapshot(std::optional<ReplicationCheckpoint>* checkpoint) {
   const Status loaded = load_file(warm_snapshot_path(server_.options.current()), checkpoint);
-  if (!loaded.ok()) log::warning("save", "this start is cold: %s", loaded.error().c_str());
+  if (!loaded.ok()) log::warning("save", "this start is cold: {}", loaded.error());
   const std::span<Shard* const> shards = server_.shards.all();
   lock_shards(server_, shards);
   if (!loaded.ok()) drop_everything(server_);
@@ -180,9 +181,7 @@ Status DumpSaver::load_file(const std::string& path,
   unlock_shards(server_, shards);
   RETURN_IF_ERROR(loaded);
   if (origin.is_whole()) *checkpoint = {origin.id, origin.offset, static_cast<uint16_t>(origin.db)};
-  log::info("save", "%s is loaded keys=%llu ms=%lld", path.c_str(),
-            static_cast<unsigned long long>(*loaded),
-            static_cast<long long>(monotonic_clock_ms() - began_ms));
+  log::info("save", "{} is loaded keys={} ms={}", path, *loaded, monotonic_clock_ms() - began_ms);
   return Ok{};
 }
 
@@ -273,7 +272,7 @@ Status DumpSaver::write_bgsave(bool* has_met_reserve) {
 
 // Writes may be refused until the next attempt. So the pause grows only with what an attempt costs.
 void DumpSaver::failed(const std::string& why, int64_t took_ms, bool has_met_reserve) {
-  log::warning("save", "BGSAVE failed: %s", why.c_str());
+  log::warning("save", "BGSAVE failed: {}", why);
   has_met_reserve_.store(has_met_reserve);
   save_retry_ms_.store(monotonic_clock_ms() +
                        std::clamp(10 * took_ms, kSavePauseMsMin, kDumpPauseMsMax));
@@ -290,15 +289,13 @@ void DumpSaver::run() {
   saving.last_took_s.store(took_ms / 1000);
   if (written.ok()) {
     saved(changes_before_);
-    stall_pause_ms_ = 0;
-    log::info("save", "BGSAVE: %s is written ms=%lld", path_.c_str(),
-              static_cast<long long>(took_ms));
+    stall_pause_ms_.reset();
+    log::info("save", "BGSAVE: {} is written ms={}", path_, took_ms);
   } else if (retries_.load()) {
     // Each attempt may pause writers again, so the pause doubles with each stall in a row.
-    stall_pause_ms_ = std::clamp(2 * stall_pause_ms_, kSavePauseMsMin, kDumpPauseMsMax);
-    save_retry_ms_.store(monotonic_clock_ms() + stall_pause_ms_);
-    log::info("save", "the disk has answered, so BGSAVE is tried again after seconds=%lld",
-              static_cast<long long>(stall_pause_ms_ / 1000));
+    save_retry_ms_.store(monotonic_clock_ms() + stall_pause_ms_.grow());
+    log::info("save", "the disk has answered, so BGSAVE is tried again after seconds={}",
+              stall_pause_ms_.pause() / 1000);
   } else if (cancelled_.load()) {
     log::info("save", "BGSAVE was cancelled");
   } else {
@@ -336,8 +333,7 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
       },
       ThreadKind::kSave);
   if (!started.ok()) {
-    log::warning("replication", "cannot start a thread for a full sync: %s",
-                 started.error().c_str());
+    log::warning("replication", "cannot start a thread for a full sync: {}", started.error());
     return nullptr;
   }
   thread_ = std::move(*started);
@@ -351,12 +347,12 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
 
 // Replicas ask again at once, whatever has failed. So each failure in a row doubles the pause.
 void DumpSaver::note_snapshot(bool is_whole) {
-  snapshot_pause_ms_ =
-      is_whole ? 0 : std::clamp(2 * snapshot_pause_ms_, kSnapshotPauseMsMin, kDumpPauseMsMax);
-  if (is_whole || ends_.load()) return;
-  snapshot_retry_ms_.store(monotonic_clock_ms() + snapshot_pause_ms_);
-  log::warning("replication", "a snapshot has failed, so the next full sync waits seconds=%lld",
-               static_cast<long long>(snapshot_pause_ms_ / 1000));
+  if (is_whole) return snapshot_pause_ms_.reset();
+  const int64_t pause_ms = snapshot_pause_ms_.grow();
+  if (ends_.load()) return;
+  snapshot_retry_ms_.store(monotonic_clock_ms() + pause_ms);
+  log::warning("replication", "a snapshot has failed, so the next full sync waits seconds={}",
+               pause_ms / 1000);
 }
 
 // In memory it needs about the room that the keys would without compression, layouts and the tier.
@@ -431,8 +427,8 @@ void DumpSaver::report_stall() {
   if (const auto snapshot = sync_snapshot_.lock(); snapshot != nullptr && !is_bgsave)
     snapshot->end(Error{why});
   log::warning("save",
-               "%s is given up: %s. Writes go on, and it is tried again when the disk answers",
-               is_bgsave ? "BGSAVE" : "the snapshot for a full sync", why.c_str());
+               "{} is given up: {}. Writes go on, and it is tried again when the disk answers",
+               is_bgsave ? "BGSAVE" : "the snapshot for a full sync", why);
 }
 
 // ---- ten times a second

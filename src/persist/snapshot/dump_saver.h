@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "base/backoff.h"
 #include "base/mutex.h"
 #include "base/thread.h"
 #include "command_api/changes/record_content.h"
@@ -29,8 +30,6 @@ class DumpSaver final : public Saver {
  public:
   explicit DumpSaver(Server& server);
   ~DumpSaver() override;
-  DumpSaver(const DumpSaver&) = delete;
-  DumpSaver& operator=(const DumpSaver&) = delete;
 
   // The main thread calls it while the loops answer -LOADING. A missing file is no error.
   // `checkpoint` receives the replication id and offset, if the file has them. Expiry may be paused
@@ -108,8 +107,8 @@ class DumpSaver final : public Saver {
   rdb::Origin origin_;
   DiskReserve reserve_;
   std::atomic<bool> has_met_reserve_{false};  // that is why the last BGSAVE has failed
-  int64_t snapshot_pause_ms_ = 0;             // after a failed snapshot; else 0
-  int64_t stall_pause_ms_ = 0;                // after a BGSAVE that was given up; else 0
+  Backoff snapshot_pause_ms_{1000, 60'000};   // after a failed snapshot
+  Backoff stall_pause_ms_{5000, 60'000};      // after a BGSAVE that was given up
   // Monotonic times.
   std::atomic<int64_t> save_retry_ms_{0}, snapshot_retry_ms_{0};
   std::atomic<int64_t> snapshot_refused_ms_{0};  // because of a BGSAVE

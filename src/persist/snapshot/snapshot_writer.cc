@@ -222,10 +222,7 @@ Status SnapshotWriter::delay(uint64_t keys_before, Target& to) {
 
 // REQUIRES: the shard is held.
 SnapshotWriter::Leftover SnapshotWriter::take_leftover(size_t index) {
-  Leftover leftover;
-  leftover.cold = snapshots_[index].take_cold();
-  leftover.databases = snapshots_[index].end();
-  return leftover;
+  return {.cold = snapshots_[index].take_cold(), .databases = snapshots_[index].end()};
 }
 
 void SnapshotWriter::end_shard(size_t index) {

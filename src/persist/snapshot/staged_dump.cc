@@ -10,6 +10,7 @@
 
 #include "base/descriptor.h"
 #include "base/files.h"
+#include "base/format.h"
 #include "persist/log_reserve.h"
 #include "persist/snapshot/dump_file.h"
 
@@ -56,7 +57,7 @@ Status store_under(const std::string& path, int file, DiskReserve reserve) {
 
 StagedDump::StagedDump(const Options& options)
     : path_(dump_path(options)),
-      temporary_(options.dir + "/temp-sync-" + std::to_string(getpid()) + ".rdb") {}
+      temporary_(formatted("{}/temp-sync-{}.rdb", options.dir, getpid())) {}
 
 StagedDump::~StagedDump() { unlink(temporary_.c_str()); }
 

@@ -31,8 +31,7 @@ bool leave_warm_snapshot(Server& server) {
                                  describe_stores(server, DroppedKeys::kOfAllChanges));
   const Status written = write_dump(server, warm_snapshot_path(options));
   server.replica_set_records.set(nullptr, kStoresRecord, {});
-  if (!written.ok())
-    log::warning("save", "the next start will be cold: %s", written.error().c_str());
+  if (!written.ok()) log::warning("save", "the next start will be cold: {}", written.error());
   return written.ok();
 }
 

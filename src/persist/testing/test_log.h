@@ -85,7 +85,7 @@ class TestLog {
   std::string directory;
   // For the next header.
   uint64_t previous_file_bytes = 0;
-  uint16_t format = kFirstFormat;
+  uint16_t format = 1;
   FileHeader::Kind kind = FileHeader::Kind::kLog;
   uint32_t marks = 0;
   uint32_t frame_flags = 0;  // for the next frame

@@ -49,35 +49,31 @@ uint64_t memory_max_of(const OutputLimit& limit, uint64_t spare_bytes) {
 
 }  // namespace
 
-BlockFile::~BlockFile() {
-  if (file_ >= 0) close(file_);
-}
-
 Result<uint32_t> BlockFile::store(const char* block, DiskReserve reserve) {
-  if (file_ < 0) file_ = open_unnamed_file(directory_);
-  if (file_ < 0) return failed("create");
-  if (const Status room = reserve.admit(file_, bytes(), kBlockBytes); !room.ok())
+  if (!file_.is_open()) file_.reset(open_unnamed_file(directory_));
+  if (!file_.is_open()) return failed("create");
+  if (const Status room = reserve.admit(file_.get(), bytes(), kBlockBytes); !room.ok())
     return Error{"cannot write the file for slow replicas: " + room.error()};
   if (free_.empty()) free_.push_back(static_cast<uint32_t>(file_blocks_++));
   const uint32_t file_block = free_.back();
-  if (!move_block(pwrite, file_, block, offset_of(file_block))) return failed("write");
+  if (!move_block(pwrite, file_.get(), block, offset_of(file_block))) return failed("write");
   free_.pop_back();
   return file_block;
 }
 
 Status BlockFile::load(uint32_t file_block, char* to) const {
-  return move_block(pread, file_, to, offset_of(file_block)) ? Status(Ok{}) : failed("read");
+  return move_block(pread, file_.get(), to, offset_of(file_block)) ? Status(Ok{}) : failed("read");
 }
 
 // Where the file system can't free a part of a file, the block is used again.
 void BlockFile::drop(uint32_t file_block) {
   free_.push_back(file_block);
   if (free_.size() < file_blocks_) {
-    static_cast<void>(fallocate(file_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+    static_cast<void>(fallocate(file_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                                 offset_of(file_block), kBlockBytes));
     return;
   }
-  close(std::exchange(file_, -1));
+  file_.reset();
   file_blocks_ = 0;
   free_.clear();
 }
@@ -134,8 +130,8 @@ bool Backlog::move_to_file() {
   Result<uint32_t> file_block = file_.store(block.bytes.get(), limits_.reserve);
   if (!file_block.ok()) {
     if (!std::exchange(file_failed_, true))
-      log::warning("replication", "%s: the backlog for slow replicas stays in memory",
-                   file_block.error().c_str());
+      log::warning("replication", "{}: the backlog for slow replicas stays in memory",
+                   file_block.error());
     return false;
   }
   file_failed_ = false;
@@ -149,11 +145,9 @@ bool Backlog::give_up_slowest() {
   Reader* const last = slowest();
   if (last == nullptr || last->behind() <= limits_.size) return false;
   log::warning("replication",
-               "a replica that is %llu MB behind is disconnected, because of "
-               "client-output-buffer-limit and repl-backlog-disk-limit memory_mb=%llu file_mb=%llu",
-               static_cast<unsigned long long>(last->behind() >> 20),
-               static_cast<unsigned long long>(memory() >> 20),
-               static_cast<unsigned long long>(file_.bytes() >> 20));
+               "a replica that is {} MB behind is disconnected, because of "
+               "client-output-buffer-limit and repl-backlog-disk-limit memory_mb={} file_mb={}",
+               last->behind() >> 20, memory() >> 20, file_.bytes() >> 20);
   last->is_lost_ = true;
   drop_unneeded();
   return true;
@@ -214,8 +208,8 @@ void Backlog::spare_disk(uint64_t least) {
   Reader* const last = slowest();
   if (last == nullptr || block_of(last->at_) >= on_file_) return;
   log::warning("replication",
-               "the disk is nearly full: a replica that needs %llu MB there is disconnected",
-               static_cast<unsigned long long>(file_.bytes() >> 20));
+               "the disk is nearly full: a replica that needs {} MB there is disconnected",
+               file_.bytes() >> 20);
   last->is_lost_ = true;
   drop_unneeded();
 }
@@ -237,7 +231,7 @@ const char* Backlog::Reader::load(uint64_t block) {
   loaded_at_ = offset;
   const Status loaded = backlog_.file_.load(backlog_.blocks_[block].file_block, loaded_.get());
   if (loaded.ok()) return loaded_.get();
-  log::warning("replication", "%s", loaded.error().c_str());
+  log::warning("replication", "{}", loaded.error());
   loaded_.reset();
   return nullptr;
 }

@@ -27,6 +27,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/descriptor.h"
 #include "base/disk_reserve.h"
 #include "base/result.h"
 #include "replication/master/byte_sink.h"
@@ -44,9 +45,6 @@ class BlockFile {
   static constexpr size_t kBlockBytes = 1 << 20;
 
   explicit BlockFile(std::string directory) : directory_(std::move(directory)) {}
-  ~BlockFile();
-  BlockFile(const BlockFile&) = delete;
-  BlockFile& operator=(const BlockFile&) = delete;
 
   // Writes a block, and returns its index in the file. Fails if the disk has no room or the
   // directory does not exist.
@@ -56,11 +54,11 @@ class BlockFile {
 
   uint64_t bytes() const { return (file_blocks_ - free_.size()) * kBlockBytes; }
   // Returns the free bytes on the file's disk, or UINT64_MAX if that is unknown or no file is open.
-  uint64_t free_disk() const { return free_disk_of(file_); }
+  uint64_t free_disk() const { return free_disk_of(file_.get()); }
 
  private:
   const std::string directory_;
-  int file_ = -1;  // the descriptor, which is open only while the file holds blocks
+  Descriptor file_;  // It is open only while the file holds blocks.
   size_t file_blocks_ = 0;
   std::vector<uint32_t> free_;  // indexes of dropped blocks, for reuse
 };

@@ -1,13 +1,12 @@
 #include "replication/master/change_sender.h"
 
 #include <algorithm>
-#include <condition_variable>
-#include <mutex>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "command_api/table.h"
 #include "config/option_table.h"
 #include "executor/locks/shard_guard.h"
@@ -30,25 +29,6 @@ constexpr uint64_t kAckRequestBytes = 37;  // REPLCONF GETACK * in RESP
 uint64_t role_epoch_of(const Server& server) { return server.replication.role_epoch.load(); }
 
 }  // namespace
-
-// What a snapshot says at its end: to which history and offset it belongs. The thread that writes
-// it waits until that is known.
-struct ChangeSender::TrailingFields {
-  using AuxFields = std::vector<std::pair<std::string, std::string>>;
-  void set(AuxFields known) {
-    const std::unique_lock lock(mutex);
-    if (!fields) fields = std::move(known);
-    changed.notify_all();
-  }
-  AuxFields wait() {
-    std::unique_lock lock(mutex);
-    changed.wait(lock, [this] { return fields.has_value(); });
-    return *fields;
-  }
-  std::mutex mutex;
-  std::condition_variable changed;
-  std::optional<AuxFields> fields;
-};
 
 ChangeSender::ChangeSender(const Parts& parts, std::function<void()> on_news)
     : parts_(parts),
@@ -216,8 +196,7 @@ void ChangeSender::send(std::span<const Bytes> argv) {
 
 // Replicas have everything up to the last mark that they have acknowledged.
 int64_t ChangeSender::position_of(uint64_t offset) const {
-  const auto after =
-      std::ranges::upper_bound(marks_, offset, {}, [](const Mark& mark) { return mark.offset; });
+  const auto after = std::ranges::upper_bound(marks_, offset, {}, &Mark::offset);
   return after == marks_.begin() ? -1 : static_cast<int64_t>(std::prev(after)->position);
 }
 
@@ -226,10 +205,10 @@ int64_t ChangeSender::position_of(uint64_t offset) const {
 void ChangeSender::request_snapshot(const SyncSnapshot::Request& order) {
   if (stops_ || !parts_.saver.has_turn_for_snapshot()) return replicas_.begin_sync(nullptr);
   syncing_ = true;
-  trailing_fields_ = std::make_shared<TrailingFields>();
+  const std::shared_future<AuxFields> fields = trailing_fields_.emplace().get_future();
   SyncSnapshot::Request whole = order;
   if (order.with_keys && order.with_functions)  // nobody can go on from a part of the data
-    whole.trailing_fields = [fields = trailing_fields_] { return fields->wait(); };
+    whole.trailing_fields = [fields] { return fields.get(); };
   whole.on_change = [this] {
     if (is_nudged_.exchange(true)) return;
     parts_.mailbox.post_call([this] {
@@ -244,8 +223,14 @@ void ChangeSender::request_snapshot(const SyncSnapshot::Request& order) {
 
 void ChangeSender::stop_syncs() {
   stops_ = true;
-  if (trailing_fields_ != nullptr) trailing_fields_->set({});
+  set_trailing_fields({});
   drop_begun();
+}
+
+// Only the first call for a snapshot counts.
+void ChangeSender::set_trailing_fields(AuxFields fields) {
+  if (auto promise = std::exchange(trailing_fields_, std::nullopt))
+    promise->set_value(std::move(fields));
 }
 
 // On a loop that holds all shards. What is appended to the stream later comes after the snapshot.
@@ -280,7 +265,7 @@ void ChangeSender::begin_sync() {
   if (begun.snapshot != nullptr) counts_ = true;
   note_mark();
   converter_.forget_database();
-  trailing_fields_->set(rdb::Origin{replicas_.history().id, offset(), begun.db}.aux_fields());
+  set_trailing_fields(rdb::Origin{replicas_.history().id, offset(), begun.db}.aux_fields());
   replicas_.begin_sync(std::move(begun.snapshot));
 }
 
@@ -336,9 +321,6 @@ void ChangeSender::pass_on(Bytes bytes, int64_t end) {
 // ---- CLIENT LIST and CLIENT KILL
 
 void ChangeSender::on_replicas_changed() {
-  FeatureSet lacked = 0;
-  for (const auto& link : replicas_.links()) lacked |= link->peer().blocked_features();
-  parts_.server.features.set_lacked_by_replicas(lacked);
   list_replicas();
   on_news_();
 }
@@ -399,9 +381,8 @@ void ChangeSender::end_if_unused(const Options& options, int64_t now_ms) {
   const bool is_over =
       options.repl_backlog_ttl > 0 && now_ms - used_ms_ >= options.repl_backlog_ttl * 1000;
   if (!converts_ || !counts_ || !is_over || stays_on_.load()) return;
-  log::info("replication",
-            "Replication backlog freed after %lld seconds without connected replicas.",
-            static_cast<long long>(options.repl_backlog_ttl));
+  log::info("replication", "Replication backlog freed after {} seconds without connected replicas.",
+            options.repl_backlog_ttl);
   counts_ = false;
   backlog_.restart(backlog_.end());
   end_stream();

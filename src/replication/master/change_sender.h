@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <span>
@@ -141,7 +142,7 @@ class ChangeSender final : private Replicas::Host {
     uint64_t role_epoch = 0;
     int db = 0;  // on a replica, the database that its master has selected
   };
-  struct TrailingFields;
+  using AuxFields = std::vector<std::pair<std::string, std::string>>;
 
   void request_snapshot(const SyncSnapshot::Request& order) override;
   void on_event() override { parts_.inline_sender.take_back(); }
@@ -156,6 +157,7 @@ class ChangeSender final : private Replicas::Host {
   void begin_sync_if_due(uint64_t position);
   void begin_sync();
   void drop_begun();
+  void set_trailing_fields(AuxFields fields);
   void convert_all(const std::vector<aof::Chunk>& chunks);
   void convert(aof::Chunk chunk);
   bool request_acks(uint64_t offset_before);
@@ -191,7 +193,9 @@ class ChangeSender final : private Replicas::Host {
 
   bool syncing_ = false;  // whether a snapshot was requested and not yet handed to `replicas_`
   bool stops_ = false;
-  std::shared_ptr<TrailingFields> trailing_fields_;
+  // A snapshot ends with its history and offset. The thread that writes it waits until they are
+  // known.
+  std::optional<std::promise<AuxFields>> trailing_fields_;
   // Set after `begun_` is written, to publish it to the replication thread.
   std::atomic<bool> is_begun_{false};
   StartedSnapshot begun_;

@@ -189,10 +189,7 @@ void Converter::write_stream_command(std::span<const Bytes> argv) {
 }
 
 void Converter::write_extended_stream(const Record& record) {
-  if (migrates_) {
-    write_value(record, record.value);
-    return command({"ECHO", kStreamMark});  // Cobnut before 0.4.0 takes the value, but refuses this
-  }
+  if (migrates_) return write_value(record, record.value);
   const auto restore = [&](Bytes mark, std::string body) {
     const std::string ttl = absolute_ttl_of(record);
     body += footer_of(body);

@@ -14,8 +14,7 @@
 //     followed by the command in RESP. Cobnut runs the command, and other servers ignore it. They
 //     would otherwise drop a whole transaction because of one unknown command.
 //   - A command that gives a key its map's TTL gets PING cobnut-map-ttl before it, inside MULTI.
-//     Earlier versions fail on an unknown hidden command, but ignore any PING, even in a slot
-//     migration.
+//     Other servers ignore any PING, even in a slot migration.
 //   - Commands for field TTLs are hidden too. translator.h unwraps them for the replicas that
 //     support them.
 //   - XNACK, XCFGSET, XIDMPRECORD and the RESTORE of an extended stream are hidden under
@@ -51,8 +50,8 @@ class Converter {
  public:
   // The prefix of an ECHO argument that hides a Cobnut-only command.
   static constexpr Bytes kHiddenMark{"\0cobnut", 7};
-  // The ECHO prefixes for a command on an extended stream and for its fallback. Cobnut before 0.4.0
-  // ignores both. They have the same length as kHiddenMark.
+  // The ECHO prefixes for a command on an extended stream and for its fallback. They have the same
+  // length as kHiddenMark.
   static constexpr Bytes kStreamMark{"\0stream", 7}, kFallbackMark{"\0legacy", 7};
 
   static bool is_field_ttl_command(Bytes name);
@@ -63,8 +62,6 @@ class Converter {
   // null if the converter gets no such records.
   explicit Converter(ByteSink& to, Renames renames = {}, const SideDataList* side_data = nullptr)
       : to_(to), renames_(std::move(renames)), side_data_(side_data) {}
-  Converter(const Converter&) = delete;
-  Converter& operator=(const Converter&) = delete;
 
   // Converts all records of one frame of the change feed.
   // REQUIRES: the frame was not written by the AOF compactor.

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/random.h"
@@ -30,7 +31,7 @@ bool ReplicaLink::open(Loop& loop, const ConnectedSocket& connected) {
   const std::string socket = peer_of(connected.fd, false).address;
   address_ = peer_.address.empty() ? socket.substr(0, socket.rfind(':')) : peer_.address;
   std::erase_if(address_, [](char c) { return c == '[' || c == ']'; });
-  name_ = peer_.port == 0 ? socket : address_ + ":" + std::to_string(peer_.port);
+  name_ = peer_.port == 0 ? socket : formatted("{}:{}", address_, peer_.port);
   return stream_.open(loop, connected);
 }
 
@@ -46,13 +47,12 @@ void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset
 
 void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset,
                         std::shared_ptr<const SyncSnapshot> snapshot) {
-  if (translator_ && peer_.features != nullptr)
-    translator_->warn_of_fallbacks(peer_.features->used());
+  if (translator_ && peer_.has_extended_streams != nullptr && peer_.has_extended_streams->load())
+    translator_->warn_of_stream_fallback();
   ASSERT(state_ == State::kWaits && !reader_);
   reader_.emplace(backlog, offset);
   snapshot_ = std::move(snapshot);
-  if (!by_sync_)
-    text_ += "+FULLRESYNC " + id + " " + std::to_string(offset) + peer_.end_of_psync_reply();
+  if (!by_sync_) text_ += formatted("+FULLRESYNC {} {}{}", id, offset, peer_.end_of_psync_reply());
   if (!by_sync_ && peer_.knows_eof) mark_ = random_hex(kEofMarkBytes);
   send();
 }
@@ -70,7 +70,7 @@ void ReplicaLink::fill() {
   const uint64_t bytes = snapshot_->bytes();
   if (state_ == State::kWaits) {
     if (bytes == 0 || (mark_.empty() && state != SyncSnapshot::State::kWhole)) return;
-    text_ = mark_.empty() ? "$" + std::to_string(bytes) + "\r\n" : "$EOF:" + mark_ + "\r\n";
+    text_ = mark_.empty() ? formatted("${}\r\n", bytes) : "$EOF:" + mark_ + "\r\n";
     state_ = State::kReceives;
   } else if (snapshot_at_ < bytes) {
     text_.resize(std::min<uint64_t>(bytes - snapshot_at_, kSnapshotPiece));
@@ -84,7 +84,7 @@ void ReplicaLink::fill() {
 }
 
 void ReplicaLink::end_snapshot() {
-  log::info("replication", "Synchronization with replica %s succeeded", name_.c_str());
+  log::info("replication", "Synchronization with replica {} succeeded", name_);
   text_ = mark_;
   text_.shrink_to_fit();
   state_ = mark_.empty() ? State::kOnline : State::kConfirms;
@@ -102,10 +102,6 @@ void ReplicaLink::send() {
 
 // False: there is nothing to write, or the socket takes nothing now.
 bool ReplicaLink::write_some() {
-  if (const FeatureRow* const lost = peer_.lost_feature()) {
-    close("it lacks " + std::string(lost->name) + ": upgrade it");
-    return false;
-  }
   if (text_at_ == text_.size()) fill();
   if (stream_.closing()) return false;
   if (translator_ && text_.empty() && state_ == State::kOnline && !reader_->is_lost())
@@ -154,7 +150,7 @@ SendPace::Step ReplicaLink::next_step(int64_t now_us) {
 
 bool ReplicaLink::try_send() {
   DEBUG_ASSERT(state_ == State::kOnline && !translator_);
-  if (reader_->is_lost() || peer_.lost_feature() != nullptr) return false;
+  if (reader_->is_lost()) return false;
   iovec pieces[kPiecesMax];
   const size_t count = reader_->next(pieces);
   int error = 0;  // send() fails too, and closes the link
@@ -221,11 +217,11 @@ void ReplicaLink::refuse_request(std::span<const Bytes> argv) {
   if (spec != nullptr && spec->route != Route::kLoop)
     log::warning("replication",
                  "== CRITICAL == This primary is sending an error to its replica: '-ERR Replica "
-                 "can't interact with the keyspace' after processing the command '%s'",
-                 name.c_str());
+                 "can't interact with the keyspace' after processing the command '{}'",
+                 name);
   log::warning("replication",
-               "Replica generated a reply to command '%s', disconnecting it: replica %s",
-               name.c_str(), name_.c_str());
+               "Replica generated a reply to command '{}', disconnecting it: replica {}", name,
+               name_);
   bad_input_ = "it sent a command";
 }
 
@@ -282,8 +278,7 @@ void ReplicaLink::close_too_slow() {
 
 void ReplicaLink::close(const std::string& why) {
   if (stream_.closing()) return;
-  if (!why.empty())
-    log::info("replication", "Connection with replica %s lost: %s", name_.c_str(), why.c_str());
+  if (!why.empty()) log::info("replication", "Connection with replica {} lost: {}", name_, why);
   reader_.reset();
   snapshot_.reset();
   stream_.close();

@@ -48,9 +48,6 @@ class ReplicaLink final : private Stream::Owner {
   // `by_sync` says that the replica has sent the old SYNC command instead of PSYNC. Such a replica
   // gets no status line, needs the snapshot's length in advance, and never acknowledges an offset.
   ReplicaLink(Owner& owner, ReplicaPeer peer, bool by_sync);
-  ~ReplicaLink() override = default;
-  ReplicaLink(const ReplicaLink&) = delete;
-  ReplicaLink& operator=(const ReplicaLink&) = delete;
 
   // Takes ownership of the socket. Returns false on failure. The socket is then closed, and the
   // caller must destroy the link.

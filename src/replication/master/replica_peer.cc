@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -32,15 +33,14 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
     port = static_cast<int>(*number);
   } else if (is("ip-address")) {
     if (value.size() > kAddressMax)
-      return "ERR REPLCONF ip-address provided by replica instance is too long: " +
-             std::to_string(value.size()) + " bytes";
+      return formatted("ERR REPLCONF ip-address provided by replica instance is too long: {} bytes",
+                       value.size());
     address = value;
   } else if (is("capa")) {
     // Unknown capabilities are ignored, because the replica may be newer than this server.
     if (equal_ignore_case(value, "eof")) knows_eof = true;
     if (equal_ignore_case(value, "psync2")) knows_continue = true;
     if (equal_ignore_case(value, "cobnut")) kind = Kind::kCobnut;
-    announced |= kFeatures.of_capability(to_lower(value));
     if (equal_ignore_case(value, "rdb-channel-repl")) kind = std::min(kind, Kind::kRedis);
   } else if (is("version")) {
     says_version = true;
@@ -62,14 +62,8 @@ std::string ReplicaPeer::say_one(Bytes name, Bytes value) {
   return {};
 }
 
-FeatureSet ReplicaPeer::fallbacks() const {
-  if (kind == Kind::kCobnut) return kFeatures.with_fallback() & ~announced;
-  return kFeatures.with_fallback() & ~(kind == Kind::kRedis88 ? kExtendedStreamsFeature : 0);
-}
-
 std::string ReplicaPeer::end_of_psync_reply() const {
-  const bool knows_modules = (announced & kModuleTypesFeature) != 0;
-  return (knows_modules ? " " + std::string(make_of_stream) : "") + "\r\n";
+  return (kind == Kind::kCobnut ? " " + std::string(make_of_stream) : "") + "\r\n";
 }
 
 rdb::Deadlines ReplicaPeer::deadlines() const {

@@ -3,6 +3,7 @@
 // replica's process.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -10,13 +11,11 @@
 
 #include "base/bytes.h"
 #include "rdb/writer.h"
-#include "server_state/feature_table.h"
-#include "server_state/feature_use.h"
 
 namespace cobnut::replication {
 
-// If a replica has announced JSON, the reply to its PSYNC ends with one of these words. The word
-// says whose JSON commands the stream may hold, since replicas pass those commands on.
+// The reply to the PSYNC of a Cobnut replica ends with one of these words. The word says whose
+// JSON commands the stream may hold, since replicas pass those commands on.
 constexpr Bytes kRedisMake = "redis", kValkeyMake = "valkey";
 
 struct ReplicaPeer {
@@ -35,7 +34,6 @@ struct ReplicaPeer {
   Kind kind = Kind::kOlder;
   bool says_version = false;
   listpack::Backlen backlen_of_version = listpack::Backlen::kWide;
-  FeatureSet announced = 0;      // The features whose capabilities the replica has sent.
   bool knows_eof = false;        // The replica accepts a snapshot that ends with an EOF mark.
   bool knows_continue = false;   // The replica accepts a new replication id in +CONTINUE.
   bool wants_data_only = false;  // It wants a snapshot but no stream, as redis-cli --rdb does.
@@ -44,7 +42,7 @@ struct ReplicaPeer {
   bool filters = false, wants_functions = true;
   // The master sets the next two fields itself.
   Bytes make_of_stream = kRedisMake;
-  const FeatureUse* features = nullptr;
+  const std::atomic<bool>* has_extended_streams = nullptr;  // as in ReplicationState
 
   // Applies the arguments of a REPLCONF, which are pairs of an option and its value. Returns the
   // error reply, or an empty string. ACK and GETACK count as unknown, since the link handles them.
@@ -54,17 +52,6 @@ struct ReplicaPeer {
   bool is_unknown() const { return kind == Kind::kOlder && !says_version; }
   // Whether the replica supports HPEXPIREAT and HPERSIST.
   bool knows_field_deadlines() const { return kind != Kind::kOlder; }
-  // Returns the features that the replica lacks, and that have no fallback. Only a Cobnut replica
-  // can have any.
-  FeatureSet blocked_features() const {
-    return kind == Kind::kCobnut ? kFeatures.with_refusal() & ~announced : 0;
-  }
-  // Returns a blocked feature that is in use, or nullptr. The replica would lose its data (I38).
-  const FeatureRow* lost_feature() const {
-    return features == nullptr ? nullptr : kFeatures.oldest(blocked_features() & features->used());
-  }
-  // Returns the features that the replica gets as their fallbacks.
-  FeatureSet fallbacks() const;
   std::string end_of_psync_reply() const;
   rdb::Deadlines deadlines() const;
   // Returns nothing for a Redis of an unknown version, and for a tool that fetches a file.

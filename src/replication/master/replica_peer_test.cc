@@ -2,10 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include <atomic>
 #include <vector>
-
-#include "base/text.h"
 
 namespace cobnut::replication {
 namespace {
@@ -59,22 +56,12 @@ TEST_CASE("peer: what it keeps, and what it refuses") {
   CHECK(say(peer, {"colour", "red"}) == "ERR Unrecognized REPLCONF option: colour");
 }
 
-TEST_CASE("peer: a Cobnut replica lacks each feature whose capability it has not sent") {
-  const std::atomic<bool> is_replica{false};
-  FeatureUse use(kFeatures, is_replica);
-  ReplicaPeer peer{.features = &use};
-  CHECK(peer.blocked_features() == 0);
-  CHECK(say(peer, {"capa", "cobnut"}).empty());
-  CHECK(peer.blocked_features() == kFeatures.with_refusal());
-  CHECK(peer.fallbacks() == kFeatures.with_fallback());
-  use.note(kExtendedStreamsFeature);
-  CHECK(peer.lost_feature() == nullptr);
-  use.note(kModuleTypesFeature);
-  CHECK(peer.lost_feature() == kFeatures.oldest(kModuleTypesFeature));
-  for (const FeatureRow& row : kFeatures.rows())
-    CHECK(say(peer, {"capa", to_upper(row.capability)}).empty());
-  CHECK(peer.lost_feature() == nullptr);
-  CHECK((peer.blocked_features() | peer.fallbacks()) == 0);
+TEST_CASE("peer: only a Cobnut replica is told whose JSON commands the stream holds") {
+  ReplicaPeer peer{.make_of_stream = kValkeyMake};
+  CHECK(say(peer, {"capa", "psync2", "version", "9.1.0"}).empty());
+  CHECK(peer.end_of_psync_reply() == "\r\n");
+  CHECK(say(peer, {"capa", "cobnut", "capa", "cobnut-modules"}).empty());
+  CHECK(peer.end_of_psync_reply() == " valkey\r\n");
 }
 
 }  // namespace

@@ -21,11 +21,7 @@ Replicas::Form Replicas::form_of(const ReplicaPeer& peer) {
 // apart. The same holds for Redis 8.8 and Redis 8.0.
 void Replicas::choose_dialect(ReplicaLink& link, bool by_sync) {
   const ReplicaPeer& peer = link.peer();
-  if (peer.kind == ReplicaPeer::Kind::kCobnut) {
-    if (peer.fallbacks() != 0)
-      link.translate_for({.name = link.name(), .fallbacks = peer.fallbacks(), .is_cobnut = true});
-    return;
-  }
+  if (peer.kind == ReplicaPeer::Kind::kCobnut) return;
   const auto names_link = [&](const std::string& glob) { return glob_match(glob, link.name()); };
   if (peer.is_unknown() && std::ranges::any_of(field_ttl_patterns_, names_link))
     link.assume_kind(ReplicaPeer::Kind::kRedis);
@@ -33,7 +29,7 @@ void Replicas::choose_dialect(ReplicaLink& link, bool by_sync) {
     link.assume_kind(ReplicaPeer::Kind::kRedis88);
   link.translate_for({.name = link.name(),
                       .knows_field_ttls = peer.knows_field_deadlines(),
-                      .fallbacks = peer.fallbacks(),
+                      .knows_extended_streams = peer.kind == ReplicaPeer::Kind::kRedis88,
                       .counts_offsets = !by_sync,
                       .renames = renames_});
 }
@@ -45,7 +41,7 @@ void Replicas::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
   links_.push_back(std::make_unique<ReplicaLink>(owner, peer, by_sync));
   ReplicaLink& link = *links_.back();
   if (!link.open(loop_, socket)) return links_.pop_back();
-  log::info("replication", "Replica %s asks for synchronization", link.name().c_str());
+  log::info("replication", "Replica {} asks for synchronization", link.name());
   choose_dialect(link, by_sync);
   host_.on_replicas_changed();
   // It names the first byte that it lacks, and counts from 1.
@@ -58,24 +54,22 @@ void Replicas::adopt(const ConnectedSocket& socket, const ReplicaPeer& peer,
 
 // Whether the rest of the backlog is enough.
 bool Replicas::go_on(ReplicaLink& link, const std::string& id, uint64_t offset) {
-  const char* const name = link.name().c_str();
-  const auto shown = static_cast<unsigned long long>(offset);
+  const std::string& name = link.name();
   if (!history_.begins_with(id, offset)) {
     log::info("replication",
-              "Partial resynchronization not accepted: Replication ID mismatch (Replica %s asked "
-              "for '%s' at %llu, my replication IDs are '%s' and '%s')",
-              name, printable(id, 64).c_str(), shown, history_.id.c_str(),
-              history_.second_id.c_str());
+              "Partial resynchronization not accepted: Replication ID mismatch (Replica {} asked "
+              "for '{}' at {}, my replication IDs are '{}' and '{}')",
+              name, printable(id, 64), offset, history_.id, history_.second_id);
   } else if (!backlog_.has(offset)) {
-    log::info("replication",
-              "Unable to partial resync with replica %s for lack of backlog (Replica request was: "
-              "%llu)",
-              name, shown);
+    log::info(
+        "replication",
+        "Unable to partial resync with replica {} for lack of backlog (Replica request was: {})",
+        name, offset);
   } else {
     log::info("replication",
-              "Partial resynchronization request from %s accepted. Sending %llu bytes of backlog "
-              "starting from offset %llu.",
-              name, static_cast<unsigned long long>(backlog_.end() - offset), shown);
+              "Partial resynchronization request from {} accepted. Sending {} bytes of backlog "
+              "starting from offset {}.",
+              name, backlog_.end() - offset, offset);
     counts_.partial++;
     link.go_on(history_.id, backlog_, offset);
     return true;

@@ -69,8 +69,6 @@ class Replicas final : private ReplicaLink::Owner {
   Replicas(Loop& loop, Host& host, Backlog& backlog, Renames renames = {})
       : loop_(loop), host_(host), backlog_(backlog), renames_(std::move(renames)) {}
   ~Replicas() override;  // REQUIRES: is_empty()
-  Replicas(const Replicas&) = delete;
-  Replicas& operator=(const Replicas&) = delete;
 
   void set_history(const ReplicationIds& history) { history_ = history; }
   const ReplicationIds& history() const { return history_; }

@@ -169,9 +169,8 @@ TEST_CASE("replicas: a short break is mended from the backlog") {
 TEST_CASE("replicas: try_send() leaves to send() what the socket does not take") {
   Master master;
   Sockets replica;
-  master.adopt(replica, {"PSYNC", master.id, "6"},
-               {"capa", "psync2", "capa", "cobnut", "capa", "cobnut-streams"});
-  CHECK(replica.read_line() == "+CONTINUE " + master.id);
+  master.adopt(replica, {"PSYNC", master.id, "6"}, {"capa", "psync2", "capa", "cobnut"});
+  CHECK(replica.read_line() == "+CONTINUE " + master.id + " redis");
   const auto try_send = [&](const std::string& text) {
     return master.holds([&] {
       master.backlog.append(text);
@@ -198,9 +197,7 @@ TEST_CASE("replicas: one that needs a translation or a snapshot is never level")
   Master master;
   Sockets replica;
   SUBCASE("Redis") { master.adopt(replica, {"PSYNC", master.id, "6"}); }
-  SUBCASE("a full sync") {
-    master.adopt(replica, {"PSYNC", "?", "-1"}, {"capa", "cobnut", "capa", "cobnut-streams"});
-  }
+  SUBCASE("a full sync") { master.adopt(replica, {"PSYNC", "?", "-1"}, {"capa", "cobnut"}); }
   CHECK(master.holds([&] { return !master.replicas.are_caught_up(); }));
 }
 
@@ -223,7 +220,7 @@ TEST_CASE("replicas: those of one kind share a snapshot, and others wait for the
   CHECK(master.orders[0].header == "REDIS0012");
   CHECK(master.orders[0].deadlines == rdb::Deadlines::kAll);
   master.begin_sync(second_file);
-  CHECK(other.read_line().ends_with("+FULLRESYNC " + master.id + " 8"));
+  CHECK(other.read_line().ends_with("+FULLRESYNC " + master.id + " 8 redis"));
 }
 
 TEST_CASE("replicas: a failed snapshot closes the link, and the next replica gets another one") {
@@ -293,9 +290,8 @@ TEST_CASE("replicas: redis-cli --rdb gets the data, and no stream") {
 // A master with one replica, and a client's loop that has sent enough changes to watch it.
 struct WatchedMaster {
   WatchedMaster() {
-    master.adopt(replica, {"PSYNC", master.id, "6"},
-                 {"capa", "psync2", "capa", "cobnut", "capa", "cobnut-streams"});
-    CHECK(replica.read_line() == "+CONTINUE " + master.id);
+    master.adopt(replica, {"PSYNC", master.id, "6"}, {"capa", "psync2", "capa", "cobnut"});
+    CHECK(replica.read_line() == "+CONTINUE " + master.id + " redis");
     loop.run([&] {
       watch.open(loop.loop);
       for (int i = 0; i < AckWatch::kSendsLeast; i++) acks.note_send();

@@ -137,9 +137,8 @@ bool Translator::take_command(Bytes& bytes, std::string& out) {
 bool Translator::give_up(const Scanner& scanner, std::string& out) {
   if (!scanner.is_malformed()) return false;
   log::warning("replication",
-               "the stream for replica %s is not made of commands, so it is no "
-               "longer translated",
-               target_.name.c_str());
+               "the stream for replica {} is not made of commands, so it is no longer translated",
+               target_.name);
   out.append(std::exchange(empty_lines_, 0), '\n');
   to_copy_ = UINT64_MAX;
   return true;
@@ -162,37 +161,31 @@ void Translator::write_head(const Head& head, size_t room, std::string& out) {
 
 // Whether a hidden command comes out of its ECHO. It warns of what the replica misses.
 bool Translator::unwraps(Bytes mark, Bytes command) {
-  const bool lacks_streams = (target_.fallbacks & kExtendedStreamsFeature) != 0;
-  if (mark == Converter::kFallbackMark) return lacks_streams;
+  if (mark == Converter::kFallbackMark) return !target_.knows_extended_streams;
   if (mark == Converter::kStreamMark) {
-    warn_of_fallbacks(kExtendedStreamsFeature);
-    return !lacks_streams;
+    warn_of_stream_fallback();
+    return target_.knows_extended_streams;
   }
-  if (mark != Converter::kHiddenMark || !Converter::is_field_ttl_command(command) ||
-      target_.is_cobnut)
-    return false;
+  if (mark != Converter::kHiddenMark || !Converter::is_field_ttl_command(command)) return false;
   if (!target_.knows_field_ttls) warn_of_lost_ttls();
   return target_.knows_field_ttls;
 }
 
-void Translator::warn_of_fallbacks(FeatureSet features) {
-  features &= target_.fallbacks & ~warned_fallbacks_;
-  warned_fallbacks_ |= features;
-  kFeatures.for_each(features, [this](const FeatureRow& row) {
-    const std::string advice =
-        target_.is_cobnut ? "Upgrade it to Cobnut " + std::string(row.release) + " or later"
-                          : std::string(row.advice);
-    log::warning("replication", "replica %s gets %s. %s", target_.name.c_str(),
-                 std::string(row.fallback).c_str(), advice.c_str());
-  });
+void Translator::warn_of_stream_fallback() {
+  if (target_.knows_extended_streams || std::exchange(has_warned_of_streams_, true)) return;
+  log::warning("replication",
+               "replica {} gets no idempotent ids of streams, and gets the entries that XNACK has "
+               "released as those of a consumer without a name. If it is Redis 8.8 or later, name "
+               "it in repl-xnack-replicas",
+               target_.name);
 }
 
 void Translator::warn_of_lost_ttls() {
-  if (std::exchange(has_warned_, true)) return;
+  if (std::exchange(has_warned_of_ttls_, true)) return;
   log::warning("replication",
-               "replica %s gets no TTLs of hash fields, because it has not announced support for "
+               "replica {} gets no TTLs of hash fields, because it has not announced support for "
                "them. If it supports them, as Redis 7.4 does, list it in repl-field-ttl-replicas",
-               target_.name.c_str());
+               target_.name);
 }
 
 }  // namespace cobnut::replication

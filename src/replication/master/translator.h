@@ -1,4 +1,4 @@
-// Rewrites the stream of commands for one replica that is not Cobnut, or is one before 0.4.0.
+// Rewrites the stream of commands for one replica that is not Cobnut.
 //
 // The backlog holds one stream for all replicas, in the form that Cobnut reads (converter.h). These
 // things differ for other servers:
@@ -23,7 +23,6 @@
 #include "base/bytes.h"
 #include "replication/master/backlog.h"
 #include "replication/master/renames.h"
-#include "server_state/feature_table.h"
 
 namespace cobnut::replication {
 
@@ -32,18 +31,14 @@ class Translator {
   struct Target {
     std::string name;  // The replica's name in log lines.
     bool knows_field_ttls = false;
-    FeatureSet fallbacks = kFeatures.with_fallback();  // The replica lacks these features.
-    // The stream wraps the commands for TTLs of hash fields in ECHO (converter.h). A Cobnut replica
-    // unwraps them itself.
-    bool is_cobnut = false;
+    bool knows_extended_streams = false;
     bool counts_offsets = true;  // False after SYNC. Such a replica gets no empty lines.
     Renames renames;
   };
   explicit Translator(Target target) : target_(std::move(target)) {}
 
-  // Logs a warning for each of these features that the replica gets only as a fallback. No warning
-  // is repeated.
-  void warn_of_fallbacks(FeatureSet features);
+  // Logs a warning if the replica gets extended streams only as their fallback, at most once.
+  void warn_of_stream_fallback();
 
   // Appends the translation of the next bytes of the stream, which may end anywhere. The first
   // bytes begin with a command. If they do not, the rest of the stream is only copied.
@@ -75,8 +70,8 @@ class Translator {
   uint64_t to_copy_ = 0;    // Bytes that are copied unchanged next.
   size_t to_drop_ = 0;      // Bytes that are skipped once to_copy_ is 0.
   uint64_t args_left_ = 0;  // Arguments of the current command that are not parsed yet.
-  bool has_warned_ = false;
-  FeatureSet warned_fallbacks_ = 0;
+  bool has_warned_of_ttls_ = false;
+  bool has_warned_of_streams_ = false;
 };
 
 }  // namespace cobnut::replication

@@ -33,8 +33,7 @@ bool is(Bytes arg, Bytes name) { return equal_ignore_case(arg, name); }
 
 // The line has Redis's "== CRITICAL ==" prefix, because monitoring alerts search for it.
 void tell_failure(const std::string& failure) {
-  log::warning("replication", "== CRITICAL == a command of the master failed here: %s",
-               failure.c_str());
+  log::warning("replication", "== CRITICAL == a command of the master failed here: {}", failure);
 }
 
 // A client that waits in BLMOVE on a writable replica may have its target in any shard.
@@ -342,11 +341,10 @@ void Applier::finished(Mailbox& me) {
 void Applier::end_part() {
   for (const std::string& failure : std::exchange(told_, {})) tell_failure(failure);
   if (!first_skipped_name_.empty()) {
-    log::warning(
-        "replication",
-        "skip-unsupported-keys has left out the master's command %s; further ones are only "
-        "counted, in cobnut_unsupported_commands_skipped",
-        std::exchange(first_skipped_name_, {}).c_str());
+    log::warning("replication",
+                 "skip-unsupported-keys has left out the master's command {}; further ones are "
+                 "only counted, in cobnut_unsupported_commands_skipped",
+                 std::exchange(first_skipped_name_, {}));
   }
   if (tier_ != nullptr) tier_->end_part();
   const StreamPart part = std::exchange(part_, {});

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/files.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/text.h"
@@ -35,8 +36,8 @@ Status IncomingSnapshot::begin(Bytes line, const std::string& directory, uint64_
   file_.reset(open_unnamed_file(directory));
   if (file_.is_open()) return Ok{};
   log::warning("replication",
-               "cannot create a file in %s: %s; the master's snapshot is kept in memory",
-               directory.c_str(), strerror(errno));
+               "cannot create a file in {}: {}; the master's snapshot is kept in memory", directory,
+               strerror(errno));
   file_.reset(memfd_create("snapshot", MFD_CLOEXEC));
   bytes_max_ = memory_max;
   reserve_ = {};
@@ -48,8 +49,8 @@ Status IncomingSnapshot::begin(Bytes line, const std::string& directory, uint64_
 Result<size_t> IncomingSnapshot::add(Bytes bytes) {
   if (mark_.empty()) bytes = bytes.substr(0, static_cast<size_t>(size_ - received_));
   if (static_cast<uint64_t>(received_) + bytes.size() > bytes_max_) {
-    return Error{"its snapshot needs more than " + to_text(bytes_max_ >> 20) +
-                 " MB of memory: make `dir` writable"};
+    return Error{formatted("its snapshot needs more than {} MB of memory: make `dir` writable",
+                           bytes_max_ >> 20)};
   }
   RETURN_IF_ERROR(write(bytes));
   received_ += static_cast<int64_t>(bytes.size());

@@ -14,18 +14,12 @@
 #include "io/tls.h"
 #include "persist/log_reserve.h"
 #include "resp/request_encoder.h"
+#include "server_state/failover_group.h"
 
 namespace cobnut::replication {
 namespace {
 
 constexpr int64_t kTellEveryMs = 1000;
-constexpr int64_t kRetryLeastMs = 1000;
-// Maximum backoff after a snapshot that this server cannot load. Each retry makes the master write
-// a whole snapshot in vain.
-constexpr int64_t kRetryMostMs = 60'000;
-// Keys of unsupported types stay until an operator acts. So that backoff grows faster and further.
-constexpr int64_t kUnsupportedRetryFactor = 4;
-constexpr int64_t kUnsupportedRetryMostMs = 900'000;
 // If the cluster bus has not heard the master for this long, packets may have been dropped. A
 // working link recovers within the same time, because even during a full sync the master sends
 // something every second.
@@ -41,16 +35,17 @@ LineReader handshake_line_reader() {
 
 }  // namespace
 
-MasterLink::MasterLink(Home& home, Master master, int64_t broke_ms)
+MasterLink::MasterLink(Home& home, const Parts& parts, Master master, int64_t broke_ms)
     : home_(home),
+      parts_(parts),
       master_(std::move(master)),
       options_(home.options()),
-      room_(home.aof(), options_),
+      room_(parts.server.aof, options_),
       handshake_lines_(handshake_line_reader()),
       broke_ms_(broke_ms) {
   if (master_.host.empty())
-    log::info("replication", "the master's address is not known: this replica waits for it id=%s",
-              master_.id.empty() ? "none" : master_.id.c_str());
+    log::info("replication", "the master's address is not known: this replica waits for it id={}",
+              master_.id.empty() ? "none" : master_.id);
 }
 
 MasterLink::~MasterLink() {
@@ -87,9 +82,11 @@ void MasterLink::tick(int64_t now_ms) {
   options_ = home_.options();
   watch_log();
   if (stage_ == Stage::kWaits) {
-    if (options_.skip_unsupported_keys && std::exchange(unsupported_wait_ms_, 0) > 0)
+    if (options_.skip_unsupported_keys && unsupported_wait_ms_.pause() > 0) {
+      unsupported_wait_ms_.reset();
       retry_ms_ = now_ms;
-    is_gated_ |= home_.backup_hooks() != nullptr && !home_.backup_hooks()->may_follow();
+    }
+    is_gated_ |= parts_.backup_hooks != nullptr && !parts_.backup_hooks->may_follow();
     const bool may_connect = !is_gated_ && !master_.host.empty() && now_ms >= retry_ms_;
     if (may_connect && is_drained() && !home_.is_log_full()) connect();
     return apply_more();
@@ -101,7 +98,7 @@ void MasterLink::tick(int64_t now_ms) {
     retry_ms_ = now_ms;
     return;
   }
-  if (stage_ <= Stage::kPing && home_.host_to_dial(master_) != dialed_host_) {
+  if (stage_ <= Stage::kPing && host_to_dial() != dialed_host_) {
     disconnect();  // The attempt may hang in a look-up, or at an address that the master has left.
     retry_ms_ = now_ms;
     return;
@@ -118,7 +115,7 @@ void MasterLink::tick(int64_t now_ms) {
   told_ms_ = now_ms;
   if (stage_ == Stage::kLoading) return socket_->send("\n");
   if (stage_ == Stage::kAwaitsRoom) return ask(Stage::kLogBytes);
-  if (stage_ == Stage::kStream) send_ack(home_.applier().offset(), is_amid_change());
+  if (stage_ == Stage::kStream) send_ack(parts_.applier.offset(), is_amid_change());
   apply_more();
 }
 
@@ -127,8 +124,8 @@ void MasterLink::tick(int64_t now_ms) {
 bool MasterLink::is_amid_change() {
   const bool has_received = std::exchange(last_received_, stream_.received()) != stream_.received();
   const bool waits = next_part_ || home_.is_log_full() || !home_.may_apply();
-  return !home_.applier().is_idle() ||
-         (has_received && !waits && stream_.received() > home_.applier().offset());
+  return !parts_.applier.is_idle() ||
+         (has_received && !waits && stream_.received() > parts_.applier.offset());
 }
 
 void MasterLink::leave_stream() {
@@ -140,7 +137,7 @@ void MasterLink::leave_stream() {
 }
 
 void MasterLink::watch_log() {
-  const bool waits = home_.is_log_full() && !home_.aof().write_ok.load();
+  const bool waits = home_.is_log_full() && !parts_.server.aof.write_ok.load();
   if (std::exchange(waits_for_disk_, waits) || !waits) return;
   log::warning("replication",
                "the AOF cannot be written, so this replica accepts no changes from its master "
@@ -148,20 +145,20 @@ void MasterLink::watch_log() {
 }
 
 bool MasterLink::obey_gate() {
-  ASSERT(home_.backup_hooks() != nullptr);
-  BackupHooks& hooks = *home_.backup_hooks();
+  ASSERT(parts_.backup_hooks != nullptr);
+  BackupHooks& hooks = *parts_.backup_hooks;
   const bool was_gated = std::exchange(is_gated_, !hooks.may_follow());
   if (is_gated_ && stage_ != Stage::kWaits) {
-    log::info("replication", "the link to master %s:%lld is closed until an election has ended",
-              master_.host.c_str(), static_cast<long long>(master_.port));
+    log::info("replication", "the link to master {}:{} is closed until an election has ended",
+              master_.host, master_.port);
     disconnect();
   } else if (was_gated && !is_gated_) {
     retry_ms_ = 0;
     tick(monotonic_clock_ms());
   } else if (stage_ == Stage::kStream && hooks.report() != reported_) {
-    send_ack(home_.applier().offset());
+    send_ack(parts_.applier.offset());
   }
-  return home_.applier().is_idle() && !home_.loader().runs();
+  return parts_.applier.is_idle() && !parts_.loader.runs();
 }
 
 void MasterLink::heard(int64_t now_ms) {
@@ -184,7 +181,16 @@ void MasterLink::master_answered(const MasterAnswer& answer) {
 // Whether all that had arrived is applied, so that PSYNC can name what is missing.
 bool MasterLink::is_drained() {
   apply_more();
-  return home_.applier().is_idle() && !home_.loader().runs();
+  return parts_.applier.is_idle() && !parts_.loader.runs();
+}
+
+// Returns the address at which the bus of a failover group has found the master, or else its host.
+std::string MasterLink::host_to_dial() const {
+  if (parts_.server.cluster.group == nullptr) return master_.host;
+  const FailoverGroup::View view = parts_.server.cluster.group->view();
+  for (const PeerView& peer : view->peers)
+    if (peer.id == master_.id && peer.host == master_.host) return peer.host_to_dial();
+  return master_.host;
 }
 
 void MasterLink::connect() {
@@ -195,14 +201,13 @@ void MasterLink::connect() {
   keys_fit_.reset();
   stage_ = Stage::kConnecting;
   heard(monotonic_clock_ms());
-  log::info("replication", "Connecting to MASTER %s:%lld", master_.host.c_str(),
-            static_cast<long long>(master_.port));
-  dialed_host_ = home_.host_to_dial(master_);
+  log::info("replication", "Connecting to MASTER {}:{}", master_.host, master_.port);
+  dialed_host_ = host_to_dial();
   connecting_ = Connecting::begin({.host = dialed_host_,
                                    .port = master_.port,
                                    .from = options_.bind_source_addr,
                                    .timeout_ms = options_.repl_timeout * 1000},
-                                  home_.mailbox(),
+                                  parts_.mailbox,
                                   [this](Result<int> socket) { connected(std::move(socket)); });
   home_.link_changed();
 }
@@ -211,10 +216,10 @@ void MasterLink::connected(Result<int> socket) {
   connecting_.reset();
   if (!socket.ok()) return fail(socket.error());
   tune_tcp(*socket, options_.tcp_keepalive);
-  socket_ =
-      PeerSocket::open(home_.loop(), with_tls_to(master_.host, *socket, home_.tls()), *this, {});
+  const std::shared_ptr<const TlsContext> tls = parts_.server.tls.get().replication;
+  socket_ = PeerSocket::open(parts_.loop, with_tls_to(master_.host, *socket, tls), *this, {});
   if (socket_ == nullptr) return fail("its socket cannot be polled");
-  listed_ = std::make_unique<ListedPeer>(home_.clients(), ClientInfo::Peer::kMaster, *socket);
+  listed_ = std::make_unique<ListedPeer>(parts_.server.clients, ClientInfo::Peer::kMaster, *socket);
   told_ms_ = monotonic_clock_ms();
   heard(told_ms_);
   handshake_input_.clear();
@@ -230,8 +235,8 @@ void MasterLink::on_lost(const std::string& why) {
 
 void MasterLink::fail(const std::string& why) {
   errors_++;
-  log::warning("replication", "Connection with master lost: %s:%lld: %s", master_.host.c_str(),
-               static_cast<long long>(master_.port), printable(why, 1024).c_str());
+  log::warning("replication", "Connection with master lost: {}:{}: {}", master_.host, master_.port,
+               printable(why, 1024));
   disconnect();
 }
 
@@ -242,8 +247,8 @@ void MasterLink::disconnect() {
   const int64_t now_ms = monotonic_clock_ms();
   const bool was_up = stage_ == Stage::kStream;
   if (was_up) broke_ms_ = now_ms;
-  const bool at_once = was_up && wait_ms_ == 0;
-  retry_ms_ = at_once ? now_ms : now_ms + std::max(wait_ms_, kRetryLeastMs);
+  const bool at_once = was_up && wait_ms_.pause() == 0;
+  retry_ms_ = at_once ? now_ms : now_ms + std::max(wait_ms_.pause(), kRetryLeastMs);
   stage_ = Stage::kWaits;
   snapshot_.reset();
   asked_at_ = -1;
@@ -251,13 +256,11 @@ void MasterLink::disconnect() {
   if (std::exchange(master_.takes_over, false)) home_.handed_over(false);
 }
 
-void MasterLink::wait_longer() { wait_ms_ = std::clamp(wait_ms_ * 2, kRetryLeastMs, kRetryMostMs); }
-
 // ---- what arrives
 
 void MasterLink::on_bytes(Bytes bytes) {
   heard(monotonic_clock_ms());
-  home_.counts().input_bytes.fetch_add(bytes.size());
+  parts_.server.replication.counts.input_bytes.fetch_add(bytes.size());
   if (stage_ < Stage::kSnapshot) bytes = read_lines(bytes);
   if (stage_ == Stage::kSnapshot && !bytes.empty()) bytes = read_snapshot(bytes);
   if (stage_ != Stage::kLoading && stage_ != Stage::kStream) return;
@@ -287,15 +290,16 @@ Bytes MasterLink::read_lines(Bytes bytes) {
 
 void MasterLink::begin_snapshot(const std::string& line) {
   if (line.starts_with('-')) return fail("it can't send its snapshot: " + line);
-  snapshot_ = std::make_unique<IncomingSnapshot>(snapshot_reserve(options_, home_.aof()));
+  snapshot_ = std::make_unique<IncomingSnapshot>(snapshot_reserve(options_, parts_.server.aof));
   const uint64_t memory_max = available_memory() / kSnapshotShare;
   // A disk that can hold the keys may still lack room for their snapshot. Its file needs a larger
   // reserve, and the old AOF can only go when the snapshot has replaced its keys (W11). A replica
   // with a bus gives up a large AOF only for keys that are known to fit (W12).
   const bool may_replace_log =
-      home_.backup_hooks() == nullptr || keys_fit_.value_or(!room_.is_log_large());
-  if (home_.aof().on.load() && may_replace_log) {
-    const uint64_t log_bytes_max = std::max(home_.aof().bytes.load(), room_.room_for_new_log());
+      parts_.backup_hooks == nullptr || keys_fit_.value_or(!room_.is_log_large());
+  if (parts_.server.aof.on.load() && may_replace_log) {
+    const uint64_t log_bytes_max =
+        std::max(parts_.server.aof.bytes.load(), room_.room_for_new_log());
     snapshot_->allow_memory(std::min(memory_max, log_bytes_max));
   }
   const Status begun = snapshot_->begin(line, options_.dir, memory_max);
@@ -308,7 +312,7 @@ Bytes MasterLink::read_snapshot(Bytes bytes) {
   heard_sync_ms_ = heard_ms_;
   auto taken = snapshot_->add(bytes);
   if (!taken.ok()) {
-    wait_longer();
+    wait_ms_.grow();
     fail(taken.error());
     return {};
   }
@@ -321,22 +325,21 @@ Bytes MasterLink::read_snapshot(Bytes bytes) {
 void MasterLink::begin_loading() {
   stage_ = Stage::kLoading;
   stream_.begin(sync_offset_);
-  log::info("replication", "received the master's snapshot bytes=%lld",
-            static_cast<long long>(snapshot_->received()));
+  log::info("replication", "received the master's snapshot bytes={}", snapshot_->received());
   const int file = snapshot_->release_file();
   snapshot_.reset();
-  const Status begun = home_.loader().begin(file, sync_id_, sync_offset_, master_.role_epoch);
+  const Status begun = parts_.loader.begin(file, sync_id_, sync_offset_, master_.role_epoch);
   if (!begun.ok()) fail(begun.error());
 }
 
 void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why) {
   if (outcome == SnapshotLoader::Outcome::kUnsupported) return refuse_unsupported(why);
-  unsupported_wait_ms_ = 0;
+  unsupported_wait_ms_.reset();
   if (outcome != SnapshotLoader::Outcome::kLoaded) {
-    wait_longer();
+    wait_ms_.grow();
     return fail("its snapshot can't be loaded: " + why);
   }
-  wait_ms_ = 0;
+  wait_ms_.reset();
   follows_ = true;
   needs_full_sync_ = has_left_stream_ = false;
   log_marks_.clear();
@@ -352,13 +355,12 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
 }
 
 void MasterLink::refuse_unsupported(const std::string& why) {
-  unsupported_wait_ms_ = std::clamp(unsupported_wait_ms_ * kUnsupportedRetryFactor, kRetryLeastMs,
-                                    kUnsupportedRetryMostMs);
+  const int64_t pause_ms = unsupported_wait_ms_.grow();
   fail("its snapshot can't be loaded: " + why);
-  retry_ms_ = monotonic_clock_ms() + unsupported_wait_ms_;
+  retry_ms_ = monotonic_clock_ms() + pause_ms;
   log::info("replication",
-            "the next full sync begins in %lld s, or as soon as skip-unsupported-keys is set",
-            static_cast<long long>(unsupported_wait_ms_ / 1000));
+            "the next full sync begins in {} s, or as soon as skip-unsupported-keys is set",
+            pause_ms / 1000);
 }
 
 // ---- the stream of changes
@@ -367,7 +369,7 @@ void MasterLink::begin_stream(int64_t offset) {
   stage_ = Stage::kStream;
   follows_ = true;
   has_left_stream_ = false;
-  wait_ms_ = 0;
+  wait_ms_.reset();
   stream_.begin(offset);
   begin_reports();
   home_.link_changed();
@@ -376,8 +378,8 @@ void MasterLink::begin_stream(int64_t offset) {
 
 void MasterLink::send_ack(int64_t offset, bool works) {
   if (socket_ == nullptr) return;
-  if (BackupHooks* const hooks = home_.backup_hooks()) reported_ = hooks->report();
-  if (home_.aof().on.load()) home_.aof().log->write_now();  // W10
+  if (BackupHooks* const hooks = parts_.backup_hooks) reported_ = hooks->report();
+  if (parts_.server.aof.on.load()) parts_.server.aof.log->write_now();  // W10
   const int64_t on_disk = offset_on_disk();
   const std::string applied = to_text(offset), stored = to_text(on_disk);
   const std::string kept = to_text(reported_.kept);
@@ -393,28 +395,28 @@ void MasterLink::send_ack(int64_t offset, bool works) {
 void MasterLink::tell_of_disk() {
   const int64_t told = on_disk_;
   if (stage_ == Stage::kStream && told < awaited_on_disk_ && offset_on_disk() > told)
-    send_ack(home_.applier().offset());
+    send_ack(parts_.applier.offset());
 }
 
 void MasterLink::begin_reports() {
-  BackupHooks* const hooks = home_.backup_hooks();
+  BackupHooks* const hooks = parts_.backup_hooks;
   if (hooks == nullptr) return;
   hooks->begin_stream();
-  hooks->applied(home_.applier().offset());
+  hooks->applied(parts_.applier.offset());
 }
 
 void MasterLink::note_log() {
-  const AppendOnlyLogState& aof = home_.aof();
+  const AppendOnlyLogState& aof = parts_.server.aof;
   if (!aof.on.load()) return log_marks_.clear();
   // The new mark covers the dropped one.
   if (log_marks_.size() == kLogMarksMax) log_marks_.pop_back();
-  log_marks_.push_back({aof.log->appended(), home_.applier().offset()});
+  log_marks_.push_back({aof.log->appended(), parts_.applier.offset()});
 }
 
 // An AOF that was started after a full sync lacks the snapshot's keys, so it does not count until
 // its first compaction has ended.
 int64_t MasterLink::offset_on_disk() {
-  const AppendOnlyLogState& aof = home_.aof();
+  const AppendOnlyLogState& aof = parts_.server.aof;
   const uint64_t durable = aof.durable.load();  // first: a suspended AOF drops changes (W11)
   if (!aof.on.load() || !aof.log->is_whole()) return 0;
   while (!log_marks_.empty() && log_marks_.front().position <= durable) {
@@ -427,37 +429,51 @@ int64_t MasterLink::offset_on_disk() {
 void MasterLink::apply_more() {
   stream_.fit_into(home_.queue_bytes());
   if (socket_ != nullptr) socket_->pause_reading(stream_.is_full());
-  if (!follows_ || !home_.applier().is_idle() || !home_.may_apply() || home_.is_log_full()) return;
-  const bool minds_room = home_.backup_hooks() != nullptr;
+  if (!follows_ || !parts_.applier.is_idle() || !home_.may_apply() || home_.is_log_full()) return;
+  const bool minds_room = parts_.backup_hooks != nullptr;
   if (!next_part_) next_part_ = stream_.take(minds_room ? room_.part_bytes() : SIZE_MAX);
   if (next_part_ && minds_room && room_.must_wait(*next_part_)) return;
   if (auto part = std::exchange(next_part_, std::nullopt)) {
     asked_at_ = part->asked_at;
     successor_ = part->successor;
-    home_.applier().apply(std::move(*part), master_.role_epoch);
+    parts_.applier.apply(std::move(*part), master_.role_epoch);
   } else if (!stream_.problem().empty() && stage_ == Stage::kStream) {
     fail("its changes can't be read: " + stream_.problem());
   }
 }
 
 void MasterLink::applied() {
-  if (const std::optional<Applier::Problem>& problem = home_.applier().problem()) {
+  if (const std::optional<Applier::Problem>& problem = parts_.applier.problem()) {
     using enum Applier::Problem::Remedy;
     follows_ = false;
     needs_full_sync_ |= problem->remedy == kFullSync;
-    wait_ms_ = problem->remedy == kOperator ? kRetryMostMs : kRetryLeastMs;
+    wait_ms_.reset(problem->remedy == kOperator ? kRetryMostMs : kRetryLeastMs);
     return fail("its changes can't be applied: " + problem->text);
   }
   note_log();
-  if (BackupHooks* const hooks = home_.backup_hooks()) hooks->applied(home_.applier().offset());
+  if (BackupHooks* const hooks = parts_.backup_hooks) hooks->applied(parts_.applier.offset());
   if (stage_ == Stage::kStream && asked_at_ >= 0) {
     awaited_on_disk_ = asked_at_;
     send_ack(std::exchange(asked_at_, -1));
   }
-  if (!successor_.empty() && !master_.id.empty() &&
-      std::exchange(successor_, "") == home_.node_id())
-    home_.take_over();
+  if (!successor_.empty() && !master_.id.empty() && std::exchange(successor_, "") == node_id())
+    take_over();
   apply_more();
+}
+
+// Promotes this replica as CLUSTER FAILOVER FORCE does. The job for the shards must not outlive the
+// bus, so a server that stops begins none.
+void MasterLink::take_over() const {
+  if (parts_.server.lifecycle.phase() != Phase::kServing) return;
+  if (master_.role_epoch != parts_.server.replication.role_epoch.load())
+    return;  // the role or the master has changed meanwhile
+  log::info("replication", "Forced failover primary request accepted: the master is shutting down");
+  using admin_request::Failover;
+  parts_.server.cluster.cluster->submit(
+      Failover{Failover::How::kForce}, [](const Cluster::Answer& answer) {
+        if (answer.is_error)
+          log::warning("replication", "this replica cannot take over: {}", answer.text);
+      });
 }
 
 }  // namespace cobnut::replication

@@ -25,6 +25,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "config/options.h"
 #include "peer/connecting.h"
 #include "peer/peer_socket.h"
@@ -37,6 +38,7 @@
 #include "replication/replica/master_identity.h"
 #include "replication/replica/snapshot_loader.h"
 #include "resp/reply_parser.h"
+#include "server_state/cluster.h"
 #include "server_state/cluster_secret.h"
 #include "server_state/node_login.h"
 #include "server_state/replication.h"
@@ -54,33 +56,23 @@ class MasterLink final : private PeerSocket::Owner {
     bool takes_over = false;
     std::string id;  // in a cluster, the id of the only node from which data are accepted
   };
-  // The link's interface to the rest of the server. Replicator implements it.
+  struct Parts {
+    Server& server;
+    Loop& loop;
+    Mailbox& mailbox;
+    Applier& applier;
+    SnapshotLoader& loader;
+    BackupHooks* backup_hooks;  // null outside of cluster mode
+  };
+  // What the link asks and tells its owner. Replicator implements it.
   class Home {
    public:
     virtual ~Home() = default;
     virtual Options options() = 0;  // returns a copy of the current options
-    virtual Loop& loop() = 0;
-    virtual Mailbox& mailbox() = 0;
-    // Returns the TLS context for the link, or null if it uses no TLS.
-    virtual std::shared_ptr<const TlsContext> tls() = 0;
-    // Returns the address at which the bus of a failover group has found this master. Without
-    // one, it returns the master's host.
-    virtual std::string host_to_dial(const Master& master) = 0;
-    virtual Clients& clients() = 0;
-    virtual const AppendOnlyLogState& aof() = 0;
-    virtual ReplicationCounts& counts() = 0;
-    virtual Applier& applier() = 0;
-    virtual SnapshotLoader& loader() = 0;
     // Returns the replication id for PSYNC, or an empty string if this server's data have none.
     virtual std::string history() = 0;
     // Adopts the master's new replication id after a partial resync.
     virtual void rename_history(const std::string& id) = 0;
-    // Returns the interface to the cluster code, or null outside of cluster mode.
-    virtual BackupHooks* backup_hooks() = 0;
-    virtual std::string node_id() = 0;  // Returns this server's node id. REQUIRES: cluster mode.
-    virtual ClusterSecret& cluster_secret() = 0;  // REQUIRES: cluster mode.
-    // Promotes this replica as CLUSTER FAILOVER FORCE does. REQUIRES: cluster mode.
-    virtual void take_over() = 0;
     // Returns false while the master's changes must wait, for example because writes are paused.
     virtual bool may_apply() = 0;
     // Returns whether the bytes that wait to be written to the AOF have reached their limit.
@@ -93,7 +85,7 @@ class MasterLink final : private PeerSocket::Owner {
   };
 
   // `broke_ms` is the previous link's broke_ms(), or 0 if there was no previous link.
-  MasterLink(Home& home, Master master, int64_t broke_ms);
+  MasterLink(Home& home, const Parts& parts, Master master, int64_t broke_ms);
   ~MasterLink() override;
 
   // Handles timeouts, reconnects and periodic ACKs. Call it ten times a second.
@@ -151,11 +143,11 @@ class MasterLink final : private PeerSocket::Owner {
   void on_bytes(Bytes bytes) override;
   void on_lost(const std::string& why) override;
 
+  std::string host_to_dial() const;
   void connect();
   void connected(Result<int> socket);
   void fail(const std::string& why);
   void disconnect();
-  void wait_longer();
   void refuse_unsupported(const std::string& why);
   void begin_handshake();
   void challenge_answered(const std::string& line);
@@ -180,12 +172,17 @@ class MasterLink final : private PeerSocket::Owner {
   void begin_stream(int64_t offset);
   void apply_more();
   void leave_stream();
+  void take_over() const;
   bool lacks_room_for_keys() const;
   bool is_drained();
   void watch_log();
   void heard(int64_t now_ms);
+  // These two require cluster mode.
+  std::string node_id() const { return parts_.server.cluster.cluster->view()->myself().id; }
+  ClusterSecret& cluster_secret() const { return *parts_.server.cluster.cluster->secret(); }
 
   Home& home_;
+  const Parts parts_;
   Master master_;
   Options options_;  // copy of the options, refreshed in each tick()
   LogRoom room_;
@@ -193,7 +190,7 @@ class MasterLink final : private PeerSocket::Owner {
   // Whether the master accepted REPLCONF version. Valkey does, and Redis does not.
   bool takes_version_ = false;
   std::unique_ptr<Connecting> connecting_;
-  std::string dialed_host_;  // the result of Home::host_to_dial() for the last attempt
+  std::string dialed_host_;  // the result of host_to_dial() for the last attempt
   PeerSocket* socket_ = nullptr;
   std::unique_ptr<ListedPeer> listed_;  // the master's entry in CLIENT LIST, while it is connected
   std::string handshake_input_;
@@ -239,9 +236,12 @@ class MasterLink final : private PeerSocket::Owner {
   // Deadline by which the master must send something after a network outage, or 0 if there was
   // none.
   int64_t due_ms_ = 0;
-  int64_t wait_ms_ = 0;  // backoff before the next attempt to connect
-  // The backoff after snapshots with keys of unsupported types, or 0 if the last one had none.
-  int64_t unsupported_wait_ms_ = 0;
+  // This pause comes before the next attempt to connect. It grows after a snapshot that this server
+  // cannot load, because each retry makes the master write a whole snapshot in vain.
+  static constexpr int64_t kRetryLeastMs = 1000, kRetryMostMs = 60'000;
+  Backoff wait_ms_{kRetryLeastMs, kRetryMostMs};
+  // Keys of unsupported types stay until an operator acts. So this pause grows faster and further.
+  Backoff unsupported_wait_ms_{kRetryLeastMs, 900'000, 4};
   uint64_t errors_ = 0;
 };
 

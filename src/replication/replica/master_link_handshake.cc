@@ -8,13 +8,12 @@
 #include "base/log.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "config/failover_options.h"
 #include "config/option_table.h"
+#include "peer/login.h"
 #include "rdb/origin.h"
 #include "replication/master/replica_peer.h"
 #include "replication/replica/master_link.h"
 #include "resp/request_encoder.h"
-#include "server_state/feature_table.h"
 
 namespace cobnut::replication {
 
@@ -28,10 +27,10 @@ void MasterLink::ask(Stage stage) {
   switch (stage) {
     case Stage::kPing:
       return send({"PING"});
-    case Stage::kAuth:
-      if (master_password(options_).empty()) return ask(Stage::kPort);
-      if (options_.masteruser.empty()) return send({"AUTH", master_password(options_)});
-      return send({"AUTH", options_.masteruser, master_password(options_)});
+    case Stage::kAuth: {
+      const Login login = login_at_master(options_);
+      return login.empty() ? ask(Stage::kPort) : socket_->send(encode_request(login.request()));
+    }
     case Stage::kPort: {
       const bool names_tls = options_.tls_replication && options_.tls_port != 0;
       const int64_t own_port = names_tls ? options_.tls_port : options_.port;
@@ -42,15 +41,10 @@ void MasterLink::ask(Stage stage) {
     case Stage::kAddress:
       if (options_.replica_announce_ip.empty()) return ask(Stage::kCapabilities);
       return send({"REPLCONF", "ip-address", options_.replica_announce_ip});
-    case Stage::kCapabilities: {
-      std::vector<Bytes> argv = {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut"};
-      for (const FeatureRow& row : kFeatures.rows()) {
-        argv.emplace_back("capa");
-        argv.push_back(row.capability);
-      }
-      socket_->send(encode_request(argv));
-      return;
-    }
+    case Stage::kCapabilities:  // A master of 0.7.0 needs the last four.
+      return send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "cobnut", "capa",
+                   "cobnut-modules", "capa", "cobnut-streams", "capa", "cobnut-suggestions", "capa",
+                   "cobnut-synonyms"});
     case Stage::kVersion:  // else Valkey 9 sends no hash whose fields have deadlines
       return send({"REPLCONF", "version", "9.1.0"});
     case Stage::kNodeId:
@@ -61,7 +55,7 @@ void MasterLink::ask(Stage stage) {
     case Stage::kLogBytes:
       return send({"REPLCONF", kLogBytesOption, "?"});
     case Stage::kOwnId:  // Valkey 9 needs it to name its successor
-      return send({"REPLCONF", "set-cluster-node-id", home_.node_id()});
+      return send({"REPLCONF", "set-cluster-node-id", node_id()});
     case Stage::kPsync:
       return send_psync();
     case Stage::kSync:
@@ -74,11 +68,10 @@ void MasterLink::ask(Stage stage) {
 void MasterLink::send_psync() {
   const bool replaces_log = has_left_stream_ && keys_fit_ == true && room_.is_short();
   const std::string id = needs_full_sync_ || replaces_log ? "" : home_.history();
-  const int64_t offset = home_.applier().offset();
+  const int64_t offset = parts_.applier.offset();
   if (id.empty()) return send({"PSYNC", "?", "-1"});
-  log::info("replication", "Trying a partial resynchronization (request %s:%lld).", id.c_str(),
-            static_cast<long long>(offset) + 1);
   const std::string next = std::to_string(offset + 1);
+  log::info("replication", "Trying a partial resynchronization (request {}:{}).", id, next);
   master_.takes_over ? send({"PSYNC", id, next, "FAILOVER"}) : send({"PSYNC", id, next});
 }
 
@@ -133,10 +126,9 @@ void MasterLink::id_answered(const std::string& line) {
   if (line.starts_with('$')) return;  // the id is in the next line
   if (!line.starts_with('-')) return check_id(line);
   log::info("replication",
-            "%s:%lld does not report its node id, so the sync waits until node %s answers there on "
-            "the cluster bus: %s",
-            master_.host.c_str(), static_cast<long long>(master_.port), master_.id.c_str(),
-            printable(line, 128).c_str());
+            "{}:{} does not report its node id, so the sync waits until node {} answers there on "
+            "the cluster bus: {}",
+            master_.host, master_.port, master_.id, printable(line, 128));
   stage_ = Stage::kAwaitsBus;
   refused_ms_ = monotonic_clock_ms();
   home_.link_changed();
@@ -154,7 +146,7 @@ void MasterLink::check_id(Bytes reached_id) {
   ask(room_.is_log_large() || has_left_stream_ ? Stage::kLogBytes : Stage::kPsync);
 }
 
-// A master of an earlier version answers with an error. Then this replica waits in its stream.
+// If the master answers with an error, this replica waits in its stream.
 void MasterLink::log_bytes_answered(const std::string& line) {
   const auto bytes = line.starts_with(':') ? parse_uint(Bytes(line).substr(1)) : std::nullopt;
   may_tell_log_bytes_ = bytes.has_value();
@@ -170,7 +162,7 @@ void MasterLink::psync_answered(const std::string& line) {
   if (argv.empty()) return fail("it answered PSYNC with a blank line");
   if (line.starts_with('+')) {
     const bool names_make = argv.back() == kRedisMake || argv.back() == kValkeyMake;
-    home_.applier().set_speaks_valkey(names_make ? argv.back() == kValkeyMake : takes_version_);
+    parts_.applier.set_speaks_valkey(names_make ? argv.back() == kValkeyMake : takes_version_);
     if (names_make) argv.pop_back();
   }
   if (master_.takes_over && !line.starts_with('+'))
@@ -179,7 +171,7 @@ void MasterLink::psync_answered(const std::string& line) {
     const auto offset = parse_int(argv[2]);
     if (!rdb::Origin::is_id(argv[1]) || !offset || *offset < 0) return fail("it answered " + line);
     if (lacks_room_for_keys()) return leave_stream();
-    log::info("replication", "Full resync from master: %s:%s", argv[1].c_str(), argv[2].c_str());
+    log::info("replication", "Full resync from master: {}:{}", argv[1], argv[2]);
     sync_id_ = argv[1];
     sync_offset_ = *offset;
     stage_ = Stage::kSync;
@@ -189,7 +181,7 @@ void MasterLink::psync_answered(const std::string& line) {
     log::info("replication", "Successful partial resynchronization with master.");
     if (argv.size() > 1 && rdb::Origin::is_id(argv[1])) home_.rename_history(argv[1]);
     if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
-    begin_stream(home_.applier().offset());
+    begin_stream(parts_.applier.offset());
   } else if (line.starts_with("-NOMASTERLINK") || line.starts_with("-LOADING")) {
     fail("it can't sync now: " + line);
   } else if (line.starts_with('-')) {
@@ -199,6 +191,41 @@ void MasterLink::psync_answered(const std::string& line) {
   } else {
     fail("it answered PSYNC with " + line);
   }
+}
+
+// ---- the login with the cluster's secret (server_state/node_login.h)
+
+// A plain replica follows a server outside of its group, which has no secret. A member greets even
+// without a secret, because that admits it beyond maxclients (net/spare_connections.h).
+void MasterLink::begin_handshake() {
+  const bool greets = options_.has_failover_group() || !options_.cluster_secret_file.empty();
+  if (master_.id.empty() || !greets) return ask(Stage::kPing);
+  stage_ = Stage::kChallenge;
+  socket_->send(kNodeGreeting);
+}
+
+void MasterLink::challenge_answered(const std::string& line) {
+  if (line.starts_with("-DENIED") || line.starts_with("-ERR max number"))
+    return fail("it answered AUTH with " + line);
+  const ClusterSecret& secret = cluster_secret();
+  const std::vector<std::string> keys = secret.keys();
+  const Bytes challenge = line.starts_with('+') ? Bytes(line).substr(1) : Bytes();
+  const Bytes id = challenge.substr(0, master_.id.size());
+  if (keys.empty() || !rdb::Origin::is_id(id)) {
+    if (!secret.is_required()) return ask(Stage::kPing);
+    return fail("it has no cluster-secret-file, and cluster-require-secret is yes here");
+  }
+  if (!may_sync_from(master_.id, id)) return check_id(id);
+
+  stage_ = Stage::kProof;
+  socket_->send(encode_request(proofs_.emplace(keys, challenge).request));
+}
+
+void MasterLink::proof_answered(const std::string& line) {
+  if (proofs_->accept(line)) return ask(Stage::kPort);
+  cluster_secret().logins_failed++;
+  fail(line.starts_with('-') ? "it refuses the secret: " + line
+                             : "it does not know the secret, so it is not the master");
 }
 
 }  // namespace cobnut::replication

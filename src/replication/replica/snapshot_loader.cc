@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
-#include "base/numbers.h"
 #include "command_api/changes/effects.h"
 #include "executor/locks/all_shards_lock.h"
 #include "executor/locks/shard_guard.h"
@@ -22,32 +22,9 @@ namespace {
 
 constexpr std::chrono::milliseconds kLoaderPoll{5};
 
-// Clients get -LOADING while this object exists. If a failed load has dropped all keys, they get it
-// until the next sync.
-class Refusing {
- public:
-  explicit Refusing(Server& server) : server_(server) {
-    server_.lifecycle.set_replacing(true);
-    server_.pauses.begin(PauseReason::kReplacingKeys);
-    server_.refuse_queued();
-  }
-  ~Refusing() {
-    if (stays_) return;
-    server_.lifecycle.set_replacing(false);
-    server_.pauses.end(PauseReason::kReplacingKeys);
-  }
-  Refusing(const Refusing&) = delete;
-  Refusing& operator=(const Refusing&) = delete;
-  void stay() { stays_ = true; }
-
- private:
-  Server& server_;
-  bool stays_ = false;
-};
-
 void warn_of_old_dump(const std::string& why) {
-  log::warning("replication", "%s; a restart before the next save will lack the keys of this sync",
-               why.c_str());
+  log::warning("replication", "{}; a restart before the next save will lack the keys of this sync",
+               why);
 }
 
 }  // namespace
@@ -73,11 +50,7 @@ void SnapshotLoader::end() {
 // ---- on the thread
 
 void SnapshotLoader::run(int file, uint64_t role_epoch) {
-  End ended;
-  {
-    const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kSync);
-    ended = load(file, role_epoch);
-  }
+  End ended = load(file, role_epoch);
   close(file);
   home_.post_call([this, role_epoch, ended = std::move(ended)] {
     if (thread_.joinable()) thread_.join();
@@ -86,6 +59,7 @@ void SnapshotLoader::run(int file, uint64_t role_epoch) {
 }
 
 SnapshotLoader::End SnapshotLoader::load(int file, uint64_t role_epoch) {
+  const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kSync);
   const auto goes_on = [&] {
     return !stops_.load() && server_.replication.role_epoch.load() == role_epoch;
   };
@@ -128,10 +102,10 @@ Status SnapshotLoader::refuse_empty_master(uint64_t its_keys) {
   for (const Shard* shard : server_.shards) own_keys += shard->keyspace.stats().keys.get();
   if (2 * its_keys >= own_keys && checkpoint_.id != refused_id_) return Ok{};
   refused_id_ = checkpoint_.id;
-  return Error{"the master has a new history and " + to_text(its_keys) +
-               " keys, while this replica has " + to_text(own_keys) +
-               ". REPLICAOF NO ONE keeps them, and CONFIG SET replica-refuses-empty-master no "
-               "gives them up"};
+  return Error{
+      formatted("the master has a new history and {} keys, while this replica has {}. REPLICAOF NO "
+                "ONE keeps them, and CONFIG SET replica-refuses-empty-master no gives them up",
+                its_keys, own_keys)};
 }
 
 // Returns null if there are no save points, or if the file cannot be written to disk.
@@ -147,7 +121,10 @@ std::unique_ptr<StagedDump> SnapshotLoader::stage_dump(int file) {
 // REQUIRES: all shards are held, as for all that follows.
 SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
   DEBUG_ASSERT(server_.shards.are_all_held());
-  Refusing refusing(server_);
+  // Clients get -LOADING from here on. If the load fails, they get it until the next sync.
+  server_.lifecycle.set_replacing(true);
+  server_.pauses.begin(PauseReason::kReplacingKeys);
+  server_.refuse_queued();
   log::info("replication", "MASTER <-> REPLICA sync: Loading DB in memory");
   server_.saving.loading_began_s.store(wall_clock_ms() / 1000);
   server_.saving.loaded_bytes.store(0);
@@ -158,7 +135,6 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
   if (loaded.ok() && server_.aof.log != nullptr) loaded = server_.aof.log->begin_anew();
   if (!loaded.ok()) {
     drop_all();
-    refusing.stay();
   } else if (dump != nullptr) {
     if (const Status adopted = saver_.adopt(*dump); !adopted.ok())
       warn_of_old_dump(adopted.error());
@@ -168,7 +144,10 @@ SnapshotLoader::End SnapshotLoader::replace_all(int file, StagedDump* dump) {
   if (guard.effects() != nullptr) guard.effects()->reloaded();
   guard.finish();
   server_.search->follow();
-  return {loaded.ok() ? Outcome::kLoaded : Outcome::kHalf, loaded.ok() ? "" : loaded.error()};
+  if (!loaded.ok()) return {Outcome::kHalf, loaded.error()};
+  server_.lifecycle.set_replacing(false);
+  server_.pauses.end(PauseReason::kReplacingKeys);
+  return {Outcome::kLoaded, ""};
 }
 
 void SnapshotLoader::drop_all() {
@@ -189,9 +168,8 @@ Status SnapshotLoader::load_keys(int file) {
   RETURN_IF_ERROR(keys);
   // A master that is itself a replica continues its stream without a SELECT.
   checkpoint_.db = static_cast<uint16_t>(std::max(origin.db, 0));
-  log::info("replication", "loaded the master's snapshot keys=%llu ms=%lld",
-            static_cast<unsigned long long>(*keys),
-            static_cast<long long>(monotonic_clock_ms() - began_ms));
+  log::info("replication", "loaded the master's snapshot keys={} ms={}", *keys,
+            monotonic_clock_ms() - began_ms);
   return Ok{};
 }
 

@@ -2,7 +2,6 @@
 #include "script/proof/bytecode.h"
 
 #include <bit>
-#include <cstring>
 
 #include "base/assert.h"
 #include "script/lua.h"
@@ -28,9 +27,7 @@ constexpr char kDumpHeader[] = {'\x1b',
 template <typename T>
 T element_at(Bytes array, size_t index) {
   ASSERT(index < array.size() / sizeof(T));
-  T element;
-  memcpy(&element, array.data() + index * sizeof(T), sizeof(T));
-  return element;
+  return load_as<T>(array.data() + index * sizeof(T));
 }
 
 int append_to_dump(lua_State*, const void* piece, size_t size, void* to) {

@@ -1,6 +1,7 @@
 #include "script/proof/condition.h"
 
 #include "base/assert.h"
+#include "base/format.h"
 #include "command_api/table.h"
 #include "script/proof/environment.h"
 
@@ -32,8 +33,8 @@ std::string ProofCondition::text() const {
     add(argv_.fixed.size());
     keys += " and later";
   }
-  return "ARGV[" + std::to_string(position_) + "] names a command " +
-         (keys.empty() ? "without keys" : "with keys only at " + keys);
+  return formatted("ARGV[{}] names a command {}", position_,
+                   keys.empty() ? "without keys" : "with keys only at " + keys);
 }
 
 }  // namespace cobnut

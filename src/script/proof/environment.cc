@@ -29,22 +29,19 @@ constexpr Bytes kTableReaders[] = {"getn", "maxn", "concat"};
 // Route::kLoop does not say that a command leaves the keyspace alone, so these are listed.
 constexpr Bytes kCommandsWithoutShards[] = {"echo", "ping", "publish", "spublish", "time"};
 
-bool is_listed(std::span<const Bytes> names, Bytes name) {
-  return std::ranges::find(names, name) != names.end();
-}
-
 Kind kind_of_redis_field(Bytes name) {
   if (name == "call" || name == "pcall") return Kind::kRedisCall;
   const bool is_constant =
       name.starts_with("LOG_") || name.starts_with("REPL_") || name.starts_with("REDIS_VERSION");
-  return is_constant || is_listed(kPlainRedisFunctions, name) ? Kind::kPlain : Kind::kUnknown;
+  return is_constant || std::ranges::contains(kPlainRedisFunctions, name) ? Kind::kPlain
+                                                                          : Kind::kUnknown;
 }
 
 bool needs_only_its_keys(const CommandSpec& spec) {
   constexpr uint64_t kNeedsMore =
       kUsesOtherKeys | kTouchesArbitraryKeys | kSearches | kClusterAdmin | kAdmin | kNoscript;
   if ((spec.flags & kNeedsMore) || spec.prefix != nullptr) return false;
-  if (spec.route == Route::kLoop) return is_listed(kCommandsWithoutShards, spec.name);
+  if (spec.route == Route::kLoop) return std::ranges::contains(kCommandsWithoutShards, spec.name);
   return spec.route == Route::kKeys;
 }
 
@@ -76,7 +73,8 @@ Kind kind_of_field(Kind table, Bytes name) {
   if (table == Kind::kKeysTable) return Kind::kKey;
   if (table == Kind::kArgvTable) return Kind::kPlain;
   if (table == Kind::kRedis) return kind_of_redis_field(name);
-  if (table == Kind::kTableLibrary && is_listed(kTableReaders, name)) return Kind::kReader;
+  if (table == Kind::kTableLibrary && std::ranges::contains(kTableReaders, name))
+    return Kind::kReader;
   return AbstractValue{table}.is_plain() ? Kind::kPlain : Kind::kUnknown;
 }
 

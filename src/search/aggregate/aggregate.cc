@@ -3,7 +3,6 @@
 #include <array>
 #include <functional>
 
-#include "search/aggregate/aggregate_plan.h"
 #include "search/aggregate/pipeline_parser.h"
 #include "search/aggregate/pipeline_run.h"
 #include "search/aggregate/stored_values.h"

@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "search/aggregate/pipeline.h"
 #include "search/aggregate/result_table.h"
 #include "search/budget.h"
 #include "search/run/selection.h"
@@ -42,7 +43,10 @@ struct Recipe {
 };
 
 struct AggregateRequest : RequestOptions {
-  struct Plan;
+  struct Plan {
+    Selection selection;
+    aggregation::Pipeline pipeline;
+  };
   std::shared_ptr<const Plan> plan;
   Recipe recipe;
 };

@@ -18,15 +18,12 @@ using RowNumber = uint32_t;
 template <typename T>
 class Scratch : public std::vector<T> {
  public:
-  Scratch(size_t size_max, Budget& budget) : bytes_(size_max * sizeof(T)), budget_(budget) {
-    if (budget.take(bytes_)) this->reserve(size_max);
+  Scratch(size_t size_max, Budget& budget) : memory_(budget) {
+    if (memory_.take(size_max * sizeof(T))) this->reserve(size_max);
   }
-  Scratch(const Scratch&) = delete;
-  ~Scratch() { budget_.give_back(bytes_); }
 
  private:
-  const size_t bytes_;
-  Budget& budget_;
+  Reservation memory_;
 };
 
 struct FrameColumn {

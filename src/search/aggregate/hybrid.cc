@@ -1,6 +1,5 @@
 #include "search/aggregate/hybrid.h"
 
-#include "search/aggregate/hybrid_plan.h"
 #include "search/aggregate/pipeline_run.h"
 
 namespace cobnut::search {

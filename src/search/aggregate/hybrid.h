@@ -11,6 +11,25 @@ struct HybridRequest : RequestOptions {
   std::shared_ptr<const Plan> plan;
 };
 
+// What parse_hybrid() hands to run_hybrid().
+struct HybridRequest::Plan {
+  // The vector query yields its distance under this name, as the first value of a row.
+  static constexpr char kDistanceName[] = "__vsim_distance";
+
+  struct Side {
+    Selection selection;
+    std::string score_name;  // the name from YIELD_SCORE_AS, or empty
+    double weight;           // this side's weight in a LINEAR combination
+  };
+
+  Side search{{}, {}, 0.3}, vsim{{}, {}, 0.7};
+  DistanceMetric metric = DistanceMetric::kL2;
+  bool is_linear = false;  // else reciprocal rank fusion
+  double rank_constant = 60;
+  bool is_ranked = true;  // NOSORT clears it
+  aggregation::Pipeline pipeline;
+};
+
 // `args` are those after the name of the index.
 Result<HybridRequest> parse_hybrid(std::span<const Bytes> args, const Definition& definition,
                                    const QueryOptions& defaults);

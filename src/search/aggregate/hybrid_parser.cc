@@ -3,8 +3,9 @@
 #include <cctype>
 #include <cfloat>
 
+#include "base/format.h"
 #include "base/text.h"
-#include "search/aggregate/hybrid_plan.h"
+#include "search/aggregate/hybrid.h"
 #include "search/aggregate/pipeline_parser.h"
 
 namespace cobnut::search {
@@ -193,8 +194,7 @@ class HybridParser {
       selection.order = Selection::Order::kField;
       selection.sort_by = Plan::kDistanceName;
     } else {
-      selection.query =
-          '(' + filter_ + ")=>[KNN " + to_text(std::min(k_, window_)) + ' ' + field + end;
+      selection.query = formatted("({})=>[KNN {} {}{}", filter_, std::min(k_, window_), field, end);
     }
     return Ok{};
   }

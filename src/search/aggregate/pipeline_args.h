@@ -5,19 +5,33 @@
 
 namespace cobnut::search::aggregation {
 
+inline std::string quoted_name(Bytes name) { return '`' + shown(name) + '`'; }
+
 class PipelineArgs : public ArgReader {
  public:
   explicit PipelineArgs(std::span<const Bytes> args, PipelineArgs* whole = nullptr)
-      : ArgReader(args), all_(args), whole_(whole) {}
+      : ArgReader(args), whole_(whole) {}
   PipelineArgs(const PipelineArgs&) = delete;
-  ~PipelineArgs();
+  ~PipelineArgs() {
+    if (whole_ != nullptr && !ok()) whole_->fail(error().message);
+  }
 
   bool empty() const { return left() == 0; }
-  std::span<const Bytes> rest() const { return all_.last(left()); }
 
-  void expect(Bytes keyword);
-  void expect_end();
-  std::string property();  // without its "@"
+  void expect(Bytes keyword) {
+    if (!accept(keyword)) fail("Missing required argument " + std::string(keyword));
+  }
+
+  void expect_end() {
+    if (!empty()) fail("Unknown argument " + quoted_name(peek()));
+  }
+
+  // Returns the next argument without its "@".
+  std::string property() {
+    const Bytes name = arg();
+    return std::string(name.substr(name.starts_with('@') ? 1 : 0));
+  }
+
   uint64_t count(int64_t min = 0) { return integer(min, INT64_MAX); }
   // Takes a count and that many arguments. When the part ends, it hands its error to this reader.
   PipelineArgs part() { return PipelineArgs(list(kPartArgsMax), this); }
@@ -25,10 +39,7 @@ class PipelineArgs : public ArgReader {
  private:
   static constexpr size_t kPartArgsMax = 8192;
 
-  const std::span<const Bytes> all_;
   PipelineArgs* const whole_;
 };
-
-inline std::string quoted_name(Bytes name) { return '`' + shown(name) + '`'; }
 
 }  // namespace cobnut::search::aggregation

@@ -55,10 +55,7 @@ void PipelineParser::clause() {
 }
 
 void PipelineParser::query_option() {
-  Result<size_t> taken = parse_query_option(args_.rest(), selection_, options_.timeout_ms);
-  if (!taken) return args_.fail(taken.error());
-  if (*taken == 0) args_.expect_end();
-  for (size_t i = 0; i < *taken; ++i) args_.arg();
+  if (!accept_query_option(args_, selection_, options_.timeout_ms)) args_.expect_end();
 }
 
 bool PipelineParser::step() {

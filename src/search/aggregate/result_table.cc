@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "search/aggregate/frame.h"
+#include "search/run/search.h"
 
 namespace cobnut::search {
 namespace aggregation {
@@ -84,30 +85,19 @@ void write_table(Reply& reply, const ResultTable& table, size_t first, size_t co
                  Budget& budget) {
   count = std::min(count, beyond(table.size(), first));
   const uint64_t total = first > 0 && count == 0 ? 0 : table.frame().total;
-  if (reply.resp() == 2) {
-    reply.array(1 + count);
-    reply.integer(total);
-    for (size_t i = 0; i < count; ++i) write_properties(reply, table, first + i, budget);
-    return;
-  }
-  reply.map(5);
-  reply.simple("attributes");
-  reply.array(0);
-  reply.simple("format");
-  reply.simple("STRING");
-  reply.simple("results");
-  reply.array(count);
-  for (size_t i = 0; i < count; ++i) {
+  begin_results(reply, total, count, 1);
+  for (size_t row = first; row < first + count; ++row) {
+    if (reply.resp() == 2) {
+      write_properties(reply, table, row, budget);
+      continue;
+    }
     reply.map(2);
     reply.simple("extra_attributes");
-    write_properties(reply, table, first + i, budget);
+    write_properties(reply, table, row, budget);
     reply.simple("values");
     reply.array(0);
   }
-  reply.simple("total_results");
-  reply.integer(total);
-  reply.simple("warning");
-  reply.array(0);
+  end_results(reply, total);
 }
 
 }  // namespace cobnut::search

@@ -47,13 +47,10 @@ void run(const FilterStep& filter, Frame& frame, Budget& budget) {
   frame.keep(passed, budget);
 }
 
-SortKey sort_key(const Property& property, const Frame& frame) {
-  return {frame.columns[property.column].values, property.descending};
-}
-
 void run(const SortStep& sort, Frame& frame, Budget& budget) {
   std::vector<SortKey> keys(sort.keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) keys[i] = sort_key(sort.keys[i], frame);
+  for (size_t i = 0; i < keys.size(); ++i)
+    keys[i] = {frame.columns[sort.keys[i].column].values, sort.keys[i].descending};
   frame.keep(SortedRows(keys, frame.size, budget, sort.kept_max), budget);
 }
 

@@ -7,8 +7,8 @@
 #include <span>
 #include <vector>
 
+#include "search/budget.h"
 #include "search/expression/value_pool.h"
-#include "search/match/reservation.h"
 
 namespace cobnut::search::aggregation {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/numbers.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "search/schema/keywords.h"
 
@@ -65,7 +65,8 @@ std::string misfit_of(const Field& field, const TypedColumn& column) {
   const bool has_dimensions = (type.kind == kVector || type.kind == kHalfVector) && type.size > 0;
   if (field.type != FieldType::kVector || !has_dimensions || type.size == field.vector.dimensions)
     return {};
-  return head + ", so rows with a value are not indexed. Give the field DIM " + to_text(type.size);
+  return formatted("{}, so rows with a value are not indexed. Give the field DIM {}", head,
+                   type.size);
 }
 
 // Other keys than rows may have the field, unless each prefix lies within a table's map.
@@ -111,18 +112,6 @@ std::vector<TypedTable> tables_for(const Definition& definition, std::span<const
     }
   }
   return tables;
-}
-
-const Field* first_typed_field(const Definition& definition, Bytes prefix) {
-  const auto table = std::ranges::find(definition.tables, prefix, &TypedTable::prefix);
-  if (table == definition.tables.end()) return nullptr;
-  const auto found = std::ranges::find_if(definition.fields, [&](const Field& field) {
-    const TypedColumn* const column = column_named(*table, field.identifier);
-    if (column == nullptr) return false;
-    const bool is_plain_number = column->type.kind == kNumber && !column->type.is_array;
-    return column->key_pieces > 0 || (needs_conversion(field, column->type) && !is_plain_number);
-  });
-  return found == definition.fields.end() ? nullptr : &*found;
 }
 
 std::vector<std::string> unfillable_fields(const Definition& definition, const TypedTable& table,

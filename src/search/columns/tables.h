@@ -13,10 +13,6 @@ namespace cobnut::search {
 // changes of a table leave it equal. REQUIRES: the longest prefix of `all` comes first.
 std::vector<TypedTable> tables_for(const Definition& definition, std::span<const TypedTable> all);
 
-// A field whose values the text of the hashes does not give, in the table with this prefix: a part
-// of the key, or a column that is converted. Null: there is none.
-const Field* first_typed_field(const Definition& definition, Bytes prefix);
-
 // A sentence with a cure for each field that no row of `table` can fill. `all` includes `table`.
 std::vector<std::string> unfillable_fields(const Definition& definition, const TypedTable& table,
                                            std::span<const TypedTable> all);

@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "keyspace/values/entry.h"
 #include "search/columns/column_text.h"
 #include "search/document/key_content.h"
-#include "search/document/vector_text.h"
 #include "search/expression/expression.h"
 #include "search/query/query.h"
 #include "search/schema/arg_reader.h"
@@ -99,8 +99,8 @@ struct FieldCopy {
   }
 
   bool fail_for_length(size_t elements) {
-    return fail("Invalid vector length. Expected " + to_text(field.vector.dimensions) + ", got " +
-                std::to_string(elements));
+    return fail(
+        formatted("Invalid vector length. Expected {}, got {}", field.vector.dimensions, elements));
   }
 
   bool from_json(KeyContent& content, const Locator& locator) {
@@ -155,8 +155,8 @@ struct FieldCopy {
 
   bool add_vector(Bytes vector) {
     if (vector.size() != field.vector.bytes())
-      return fail("Could not add vector with blob size " + std::to_string(vector.size()) +
-                  " (expected size " + std::to_string(field.vector.bytes()) + ")");
+      return fail(formatted("Could not add vector with blob size {} (expected size {})",
+                            vector.size(), field.vector.bytes()));
     return is_valid_vector(field.vector, vector) ? add_bytes(vector)
                                                  : fail("Invalid vector element");
   }

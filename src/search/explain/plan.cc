@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "search/text/stemmer.h"
@@ -103,8 +104,8 @@ class PlanAttributes {
       add("epsilon", format_double(query.epsilon));
     else
       add("ef_runtime", to_text(query.ef_runtime));
-    if (query.policy != VectorQuery::Policy::kAuto)
-      add("hybrid_policy", query.policy == VectorQuery::Policy::kScan ? "ADHOC_BF" : "BATCHES");
+    if (query.plan != VectorSearch::Plan::kCheapest)
+      add("hybrid_policy", query.plan == VectorSearch::Plan::kScan ? "ADHOC_BF" : "BATCHES");
   }
 
   std::string text() const { return list_.empty() ? "" : " => {" + list_ + '}'; }
@@ -169,36 +170,12 @@ std::vector<std::string> plan_lines(const Query& query, const Definition& defini
 }
 
 Bytes type_name(const QueryNode& node) {
-  using enum QueryNode::Kind;
-  switch (node.kind) {
-    case kNothing:
-      break;
-    case kAll:
-      return "WILDCARD";
-    case kAnd:
-      return "INTERSECT";
-    case kOr:
-      return "UNION";
-    case kNot:
-      return "NOT";
-    case kOptional:
-      return "OPTIONAL";
-    case kTerm:
-    case kTermPattern:
-      return "TEXT";
-    case kTag:
-    case kTagPattern:
-      return "TAG";
-    case kNumbers:
-      return "NUMERIC";
-    case kGeo:
-      return "GEO";
-    case kMissing:
-      return "ISMISSING";
-    case kVectorRange:
-      return "VECTOR";
-  }
-  return "EMPTY";
+  // The names stand in the order of QueryNode::Kind.
+  static constexpr Bytes kNames[] = {"EMPTY",    "WILDCARD", "INTERSECT", "UNION", "NOT",
+                                     "OPTIONAL", "TEXT",     "TEXT",      "TAG",   "TAG",
+                                     "NUMERIC",  "GEO",      "ISMISSING", "VECTOR"};
+  static_assert(std::size(kNames) == std::to_underlying(QueryNode::Kind::kVectorRange) + 1);
+  return kNames[std::to_underlying(node.kind)];
 }
 
 std::string condition_text(const QueryNode& node, const Definition& definition) {
@@ -228,7 +205,7 @@ std::string condition_text(const QueryNode& node, const Definition& definition) 
 }
 
 std::string knn_text(const VectorQuery& knn, const Definition& definition) {
-  return "KNN " + std::to_string(knn.k) + ' ' + field_text(knn.field, definition);
+  return formatted("KNN {} {}", knn.k, field_text(knn.field, definition));
 }
 
 }  // namespace cobnut::search

@@ -40,7 +40,7 @@ struct Profile {
 // The part of one master in the profile of a cluster.
 struct ShardProfile {
   std::string node_id;
-  std::optional<Profile> profile = {};  // none: a master of 0.5.0 has refused to measure
+  Profile profile = {};
 };
 
 }  // namespace cobnut::search

@@ -31,8 +31,7 @@ class ProfileWriter {
     reply_.simple("Shards");
     reply_.array(std::max<size_t>(shards.size(), 1));
     if (shards.empty()) write_shard({}, own);
-    for (const ShardProfile& shard : shards)
-      shard.profile ? write_shard(shard.node_id, *shard.profile) : write_unmeasured(shard.node_id);
+    for (const ShardProfile& shard : shards) write_shard(shard.node_id, shard.profile);
     reply_.simple("Coordinator");
     shards.empty() ? reply_.map(0) : write_coordinator(own);
   }
@@ -54,12 +53,6 @@ class ProfileWriter {
          !left.empty() && budget_.step(kStepsPerMap);)
       left = left.subspan(write_iterator(left[0], left.subspan(1)));
     write_stages(profile);
-  }
-
-  void write_unmeasured(Bytes node_id) {
-    reply_.map(2);
-    text("Shard ID", node_id);
-    text("Warning", "Not measured, because a master has a version without FT.PROFILE");
   }
 
   void write_coordinator(const Profile& profile) {

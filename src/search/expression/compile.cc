@@ -4,6 +4,7 @@
 #include <limits>
 #include <unordered_map>
 
+#include "base/format.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "search/expression/expression.h"
@@ -187,7 +188,7 @@ class Compiler {
   }
   void fail_about(const std::string& what, Bytes text) { fail(what + " '" + shown(text) + "'"); }
   void fail_syntax() {
-    fail_about("Syntax error at offset " + to_text(size_ - rest_.size()) + " near", rest_);
+    fail_about(formatted("Syntax error at offset {} near", size_ - rest_.size()), rest_);
   }
 
   // -- the program

@@ -5,21 +5,6 @@
 #include "search/expression/program.h"
 
 namespace cobnut::search {
-namespace {
-
-// The FILTER of an index runs while a shard is held. Steps limit it, and not the clock, so that all
-// nodes decide alike.
-class FilterBudget final : public Budget {
-  static constexpr size_t kCheckpointsMax = 500;
-
-  void checkpoint() override {
-    if (++checkpoints_ > kCheckpointsMax) fail("ERR the filter takes too long");
-  }
-
-  size_t checkpoints_ = 0;
-};
-
-}  // namespace
 
 Result<Expression> Expression::parse(Bytes text) {
   Result<expressions::Program> program = expressions::compile(text);
@@ -32,7 +17,8 @@ Result<Expression> Expression::parse(Bytes text) {
 std::span<const std::string> Expression::properties() const { return program_->properties; }
 
 bool Expression::accepts(std::span<const Value> values) const {
-  FilterBudget budget;
+  constexpr size_t kCheckpointsMax = 500;  // The FILTER of an index runs while a shard is held.
+  StepBudget budget(kCheckpointsMax);
   Evaluator evaluator(*this, budget);
   evaluator.takes_missing_as_null_ = false;
   return evaluator.evaluate(values).is_true();

@@ -5,6 +5,7 @@
 #include <functional>
 #include <limits>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "types/geo/geohash.h"
 
@@ -126,9 +127,8 @@ Value Builtin::call(std::span<Value> arguments, ValuePool& pool, Budget& budget)
     if (kinds[i] == 's' && argument.is_string()) continue;
     const std::optional<double> number = kinds[i] == 'n' ? argument.to_number() : std::nullopt;
     if (!number) {
-      return checked.fail("Invalid type for argument " + to_text(i + 1) + " of '" +
-                          std::string(name) + "': expected a " +
-                          (kinds[i] == 's' ? "string" : "number"));
+      return checked.fail(formatted("Invalid type for argument {} of '{}': expected a {}", i + 1,
+                                    name, kinds[i] == 's' ? "string" : "number"));
     }
     argument = Value(*number);
   }

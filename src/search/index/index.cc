@@ -71,8 +71,7 @@ std::optional<DocAddress> Index::locate(KeyId id, const Contents& contents) cons
 
 bool Index::needs_maintenance() const {
   if (urgency_ != Urgency::kNone) return true;
-  return std::any_of(stores_.begin(), stores_.end(),
-                     [](const VectorStore* store) { return store->needs_maintenance(); });
+  return std::ranges::any_of(stores_, &VectorStore::needs_maintenance);
 }
 
 bool Index::maintain(Budget& budget) {

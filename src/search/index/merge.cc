@@ -72,8 +72,7 @@ void Merge::note_change(const Segment& segment, DocId doc_id) {
 }
 
 void Merge::end(Contents& next) {
-  const auto first = std::find_if(next.parts.begin(), next.parts.end(),
-                                  [this](const LiveSegment& part) { return part.merge == this; });
+  const auto first = std::ranges::find(next.parts, this, &LiveSegment::merge);
   for (LiveSegment& part : std::span(first, sources_.size())) part.merge = nullptr;
   if (merged_ != nullptr) {
     ASSERT_EQ(merged_->size(), documents_);

@@ -7,8 +7,8 @@
 #include <optional>
 #include <vector>
 
+#include "search/budget.h"
 #include "search/match/match.h"
-#include "search/match/reservation.h"
 #include "search/match/scoring.h"
 #include "search/query/query.h"
 

@@ -4,8 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "search/match/leaf_iterators.h"
-#include "search/match/profiled_iterator.h"
+#include "search/explain/profiler.h"
 #include "search/segment/doc_id_set.h"
 #include "search/text/tokenizer.h"
 
@@ -263,6 +262,45 @@ class Exclusion final : public DocIterator {
   Reservation memory_;
 };
 
+// The wrapper by which FT.PROFILE measures an iterator. It matches and scores exactly as that one.
+class ProfiledIterator final : public DocIterator {
+ public:
+  // It takes the weight over, so that later factors are rounded in the same order.
+  ProfiledIterator(DocIteratorPtr inner, IteratorProfile& profile)
+      : inner_(std::move(inner)), profile_(profile) {
+    weight = std::exchange(inner_->weight, 1);
+    size_hint = inner_->size_hint;
+  }
+
+  DocId seek(DocId target) override {
+    const Stopwatch watch(&profile_.time_us);
+    const DocId found = inner_->seek(target);
+    count_read(found != kNoDocId);
+    return found;
+  }
+
+  bool contains(DocId doc_id) override {
+    const Stopwatch watch(&profile_.time_us);
+    const bool matches = inner_->contains(doc_id);
+    count_read(matches);
+    return matches;
+  }
+
+  void add_positions(Positions& positions) override { inner_->add_positions(positions); }
+  double distance_penalty() override { return inner_->distance_penalty(); }
+
+ private:
+  double unweighted_score(DocId doc_id) override { return inner_->score(doc_id); }
+
+  void count_read(bool matches) {
+    profile_.reads++;
+    if (matches) profile_.matches++;
+  }
+
+  const DocIteratorPtr inner_;
+  IteratorProfile& profile_;
+};
+
 // Walks `~a ~b` as `~(a | b)`. Both score alike where scores add up and positions do not matter.
 DocIteratorPtr iterate_optionals(std::span<const Clause* const> optionals,
                                  const IteratorContext& context) {
@@ -364,8 +402,8 @@ DocIteratorPtr iterate(const Clause& clause, const IteratorContext& context) {
   DocIteratorPtr iterator = iterate_unweighted(clause, context);
   if (iterator == nullptr || iterator->size_hint == 0) return nullptr;
   iterator->weight *= clause.node->weight;
-  if (clause.profile != nullptr) return profiled(std::move(iterator), *clause.profile);
-  return iterator;
+  if (clause.profile == nullptr) return iterator;
+  return std::make_unique<ProfiledIterator>(std::move(iterator), *clause.profile);
 }
 
 }  // namespace cobnut::search

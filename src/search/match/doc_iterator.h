@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "search/match/clause.h"
@@ -47,5 +48,15 @@ struct IteratorContext {
 };
 
 DocIteratorPtr iterate(const Clause& clause, const IteratorContext& context);
+
+// ---- leaf_iterators.cc: the iterators that read a segment, which iterate() combines
+
+DocIteratorPtr iterate_all(const IteratorContext& context);
+DocIteratorPtr iterate_postings(const Clause& clause, const Clause::List& list,
+                                const IteratorContext& context);
+DocIteratorPtr iterate_numbers(const QueryNode& node,
+                               const IteratorContext& context);  // a range or a circle
+DocIteratorPtr iterate_neighbours(std::span<const Neighbour> by_serial,
+                                  const IteratorContext& context);
 
 }  // namespace cobnut::search

@@ -1,8 +1,8 @@
-#include "search/match/leaf_iterators.h"
-
+// The iterators that read a segment.
 #include <algorithm>
 #include <optional>
 
+#include "search/match/doc_iterator.h"
 #include "search/segment/doc_id_set.h"
 #include "search/segment/points.h"
 

@@ -5,20 +5,12 @@
 #include <unordered_set>
 #include <utility>
 
-#include "search/match/reservation.h"
-
 namespace cobnut::search {
 namespace {
 
 constexpr size_t kStepsPerSerial = 10;
 constexpr size_t kBytesPerCandidate = sizeof(VectorCandidate) + sizeof(Neighbour);
 constexpr size_t kMeasuredAtOnceMax = 1024;
-
-VectorSearch::Plan plan_of(VectorQuery::Policy policy) {
-  if (policy == VectorQuery::Policy::kAuto) return VectorSearch::Plan::kCheapest;
-  return policy == VectorQuery::Policy::kScan ? VectorSearch::Plan::kScan
-                                              : VectorSearch::Plan::kWalk;
-}
 
 }  // namespace
 
@@ -98,7 +90,7 @@ std::vector<VectorCandidate> NeighbourSearch::candidates(size_t count,
     filter.list_matches = [this] { return list_matches(); };
   }
   const VectorSearch search{query_.vector,     count,          radius,
-                            query_.ef_runtime, query_.epsilon, plan_of(query_.policy)};
+                            query_.ef_runtime, query_.epsilon, query_.plan};
   const VectorStore& store = *contents_.vectors[contents_.layout->column_of[query_.field]].store;
   const size_t bytes_before = budget_.bytes();
   std::vector<VectorCandidate> stored = store.search(search, filter, budget_);

@@ -78,13 +78,6 @@ double Positions::distance_penalty() {
   return std::max(1.0, std::floor(std::sqrt(squares)));
 }
 
-bool Positions::grow() {
-  const size_t more = std::max<size_t>(all_.capacity(), 16);
-  if (!memory_.take(more * sizeof(uint32_t))) return false;
-  all_.reserve(all_.capacity() + more);
-  return true;
-}
-
 bool Positions::fits(uint32_t first, uint32_t last, uint32_t slop) const {
   const auto counted_up_to = [this](uint32_t position) {
     const auto end = std::upper_bound(all_.begin(), all_.begin() + uncounted_, position);

@@ -7,7 +7,7 @@
 #include <span>
 #include <vector>
 
-#include "search/match/reservation.h"
+#include "search/budget.h"
 
 namespace cobnut::search {
 
@@ -17,7 +17,7 @@ class Positions {
 
   void clear();
   void add(uint32_t position) {
-    if (all_.size() < all_.capacity() || grow()) all_.push_back(position);
+    if (all_.size() < all_.capacity() || memory_.grow(all_)) all_.push_back(position);
   }
   void end_operand();  // An operand without positions is left out.
   // In place of end_operand(), before the first operand: no slop counts these positions.
@@ -34,7 +34,6 @@ class Positions {
     uint32_t at, end;  // in all_
   };
 
-  bool grow();
   void sort_from(uint32_t begin);
   bool fits(uint32_t first, uint32_t last, uint32_t slop) const;
   uint32_t least_distance(Operand a, Operand b);

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
+
+#include "base/text.h"
 
 namespace cobnut::search {
 namespace {
@@ -10,6 +13,23 @@ constexpr double kK1 = 1.2f;  // Redis's scores show the rounding of a float
 constexpr double kB = 0.75, kLegacyB = 0.5;
 
 }  // namespace
+
+std::optional<Scorer> find_scorer(Bytes name) {
+  static constexpr std::pair<Bytes, Scorer> kScorers[] = {
+      {"BM25STD", Scorer::kBm25Std},
+      {"BM25STD.NORM", Scorer::kBm25StdNorm},
+      {"BM25STD.TANH", Scorer::kBm25StdTanh},
+      {"BM25", Scorer::kBm25},
+      {"TFIDF", Scorer::kTfIdf},
+      {"TFIDF.DOCNORM", Scorer::kTfIdfDocNorm},
+      {"DISMAX", Scorer::kDisMax},
+      {"DOCSCORE", Scorer::kDocScore},
+  };
+  for (const auto& [known, scorer] : kScorers) {
+    if (equal_ignore_case(name, known)) return scorer;
+  }
+  return std::nullopt;
+}
 
 Scoring::Scoring(Scorer scorer, double tanh_factor, bool scores_tags, const Contents& contents)
     : scorer_(scorer),

@@ -1,9 +1,9 @@
-#include "search/query/attributes.h"
-
+// The attributes that may follow an operand of a query.
 #include <cfloat>
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "search/query/operands.h"
 #include "search/schema/arg_reader.h"
 #include "search/text/characters.h"
 

@@ -1,6 +1,7 @@
 // The arguments of a command that change how its query is parsed.
 #include <algorithm>
 
+#include "base/numbers.h"
 #include "search/query/parse.h"
 #include "search/schema/arg_reader.h"
 
@@ -26,11 +27,12 @@ void read_parameters(ArgReader& reader, QueryOptions& options) {
 
 }  // namespace
 
-Result<size_t> parse_query_option(std::span<const Bytes> args, QueryOptions& options) {
-  ArgReader reader(args);
+bool accept_query_option(ArgReader& reader, QueryOptions& options) {
   if (reader.accept("DIALECT")) {
+    const int64_t dialect = parse_int(reader.peek()).value_or(0);
+    if (dialect < 1 || dialect > kDialectMax)
+      reader.fail("DIALECT requires a non negative integer >=1 and <= 4");
     options.dialect = reader.integer(1, kDialectMax);
-    if (!reader.ok()) return Error{"DIALECT requires a non negative integer >=1 and <= 4"};
   } else if (reader.accept("PARAMS")) {
     read_parameters(reader, options);
   } else if (reader.accept("INFIELDS")) {
@@ -47,9 +49,10 @@ Result<size_t> parse_query_option(std::span<const Bytes> args, QueryOptions& opt
     options.verbatim = true;
   } else if (reader.accept("NOSTOPWORDS")) {
     options.no_stop_words = true;
+  } else {
+    return false;
   }
-  if (!reader.ok()) return reader.error();
-  return args.size() - reader.left();
+  return true;
 }
 
 }  // namespace cobnut::search

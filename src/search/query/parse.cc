@@ -13,12 +13,9 @@
 #include <algorithm>
 #include <set>
 
-#include "base/numbers.h"
-#include "search/query/attributes.h"
-#include "search/query/ranges.h"
-#include "search/query/terms.h"
+#include "base/format.h"
+#include "search/query/operands.h"
 #include "search/query/token_reader.h"
-#include "search/query/vectors.h"
 #include "search/schema/arg_reader.h"
 #include "search/text/stemmer.h"
 
@@ -116,7 +113,7 @@ class Parser {
   // Every recursion passes here.
   Subquery unary() {
     if (depth_ > kQueryDepthMax) {
-      in_.fail("ERR the query is nested more than " + to_text(kQueryDepthMax) + " levels deep");
+      in_.fail(formatted("ERR the query is nested more than {} levels deep", kQueryDepthMax));
       return std::nullopt;
     }
     ++depth_;
@@ -261,7 +258,7 @@ void check_distance_names(TokenReader& in, const QueryNode& node, std::set<Bytes
 Result<Query> parse_query(Bytes text, const Definition& definition, const QueryOptions& options,
                           Budget* budget) {
   if (text.size() > kQueryBytesMax) {
-    return Error{"ERR the query is longer than " + to_text(kQueryBytesMax) + " bytes"};
+    return Error{formatted("ERR the query is longer than {} bytes", kQueryBytesMax)};
   }
   TokenReader in(text, definition, options, budget);
   Query query = Parser(in).query();

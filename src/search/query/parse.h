@@ -18,6 +18,7 @@
 
 namespace cobnut::search {
 
+class ArgReader;
 class Synonyms;
 
 constexpr size_t kQueryBytesMax = size_t{1} << 20;
@@ -42,8 +43,8 @@ struct QueryOptions {
 };
 
 // Reads one of DIALECT, PARAMS, INFIELDS, LANGUAGE, SLOP, INORDER, VERBATIM and NOSTOPWORDS from
-// the front of `words`. Returns how many words it took, or 0 for any other option.
-Result<size_t> parse_query_option(std::span<const Bytes> args, QueryOptions& options);
+// the front of `reader`. False: the next argument is none of these.
+bool accept_query_option(ArgReader& reader, QueryOptions& options);
 
 // With a budget, a long query may yield.
 Result<Query> parse_query(Bytes text, const Definition& definition, const QueryOptions& options,

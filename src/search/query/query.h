@@ -16,6 +16,7 @@
 
 #include "search/schema/definition.h"
 #include "search/text/term_pattern.h"
+#include "search/vector/candidates.h"
 
 namespace cobnut::search {
 
@@ -33,8 +34,6 @@ struct GeoCircle {
 
 // KNN or VECTOR_RANGE.
 struct VectorQuery {
-  enum class Policy : uint8_t { kAuto, kScan, kGraph };  // HYBRID_POLICY ADHOC_BF and BATCHES
-
   FieldNumber field = 0;
   std::string vector;         // VectorOptions::bytes() raw bytes of the field's type
   std::string distance_name;  // by default __FIELD_score for KNN, and empty for a range
@@ -42,7 +41,7 @@ struct VectorQuery {
   double radius = 0;          // range, inclusive
   uint32_t ef_runtime = 0;    // the query's, or else the field's
   double epsilon = 0;         // the query's, or else the field's
-  Policy policy = Policy::kAuto;
+  VectorSearch::Plan plan = VectorSearch::Plan::kCheapest;
 };
 
 // The TEXT fields that a term is looked for in, ascending and never none. Nodes share the list.

@@ -2,6 +2,7 @@
 
 #include "base/numbers.h"
 #include "search/query/parse.h"
+#include "search/schema/arg_reader.h"
 #include "search/testing/test_schema.h"
 #include "search/text/stemmer.h"
 
@@ -88,12 +89,9 @@ std::string text_of(const QueryNode& node) {
 std::string parsed(Bytes text, Bytes arguments) {
   QueryOptions options;
   const std::vector<Bytes> words = split_at_blanks(arguments);
-  for (std::span rest(words); !rest.empty();) {
-    Result<size_t> taken = parse_query_option(rest, options);
-    if (!taken) return taken.error();
-    REQUIRE(*taken > 0);
-    rest = rest.subspan(*taken);
-  }
+  ArgReader reader(words);
+  while (reader.left() > 0) REQUIRE(accept_query_option(reader, options));
+  if (!reader.ok()) return reader.error().message;
   Result<Query> query = parse_query(text, schema(), options);
   if (!query) return query.error();
   if (!query->knn) return text_of(query->root);

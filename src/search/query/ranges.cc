@@ -1,9 +1,9 @@
-#include "search/query/ranges.h"
-
+// The operands of a query that name numbers: numeric ranges, comparisons and circles.
 #include <cmath>
 #include <limits>
 
 #include "base/numbers.h"
+#include "search/query/operands.h"
 #include "search/schema/arg_reader.h"
 #include "types/geo/geohash.h"
 #include "types/geo/units.h"

@@ -1,9 +1,9 @@
-#include "search/query/terms.h"
-
+// The operands of a query that name terms: words, phrases, patterns and tags.
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "search/query/operands.h"
 #include "search/text/characters.h"
 #include "search/text/synonyms.h"
 #include "search/text/tokenizer.h"

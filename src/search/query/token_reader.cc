@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "search/schema/arg_reader.h"
@@ -71,7 +72,7 @@ Bytes TokenReader::text_of(const Token& token) {
   }
   parameter_bytes_ += found->second.size();
   if (parameter_bytes_ <= kParameterBytesMax) return found->second;
-  fail("ERR the query uses more than " + to_text(kParameterBytesMax) + " bytes of parameters");
+  fail(formatted("ERR the query uses more than {} bytes of parameters", kParameterBytesMax));
   return "";
 }
 
@@ -127,7 +128,7 @@ void TokenReader::step(size_t units) {
 void TokenReader::count_node() {
   step(kNodeUnits);
   if (++nodes_ <= kQueryNodesMax) return;
-  fail("ERR the query has more than " + to_text(kQueryNodesMax) + " terms, fields and operators");
+  fail(formatted("ERR the query has more than {} terms, fields and operators", kQueryNodesMax));
 }
 
 void TokenReader::fail(std::string error) {
@@ -136,7 +137,7 @@ void TokenReader::fail(std::string error) {
 }
 
 void TokenReader::fail_at(const Token& token, Bytes what) {
-  fail(std::string(what) + " at offset " + to_text(token.offset) + " near " + shown(token.near));
+  fail(formatted("{} at offset {} near {}", what, token.offset, shown(token.near)));
 }
 
 }  // namespace cobnut::search

@@ -1,7 +1,7 @@
-#include "search/query/vectors.h"
-
+// The parts of a query that name a vector: KNN and VECTOR_RANGE.
+#include "base/format.h"
 #include "base/numbers.h"
-#include "search/document/vector_text.h"
+#include "search/query/operands.h"
 #include "search/vector/exact.h"
 
 namespace cobnut::search {
@@ -23,9 +23,10 @@ VectorQuery read_vector(TokenReader& in, const Token& name) {
     vector = std::move(*parsed);
   }
   if (vector.size() != field->vector.bytes()) {
-    in.fail("Error parsing vector similarity query: query vector blob size (" +
-            to_text(vector.size()) + ") does not match index's expected size (" +
-            to_text(field->vector.bytes()) + ").");
+    in.fail(
+        formatted("Error parsing vector similarity query: query vector blob size ({}) does not "
+                  "match index's expected size ({}).",
+                  vector.size(), field->vector.bytes()));
   } else if (!is_valid_vector(field->vector, vector)) {
     in.fail("ERR the query vector has an element that is not a number or too large");
   }
@@ -71,7 +72,7 @@ QueryNode read_vector_range(TokenReader& in, const Token& name) {
 }
 
 bool apply_vector_attribute(const Attribute& attribute, VectorQuery& query) {
-  using Policy = VectorQuery::Policy;
+  using Plan = VectorSearch::Plan;
   constexpr Bytes kPolicies[] = {"ADHOC_BF", "BATCHES"};
   if (attribute.is("AS") || attribute.is("YIELD_DISTANCE_AS")) {
     query.distance_name = attribute.text();
@@ -80,7 +81,7 @@ bool apply_vector_attribute(const Attribute& attribute, VectorQuery& query) {
   } else if (attribute.is("EPSILON")) {
     query.epsilon = attribute.real();
   } else if (attribute.is("HYBRID_POLICY")) {
-    query.policy = attribute.choice(kPolicies) == 0 ? Policy::kScan : Policy::kGraph;
+    query.plan = attribute.choice(kPolicies) == 0 ? Plan::kScan : Plan::kWalk;
   } else if (attribute.is("BATCH_SIZE")) {
     attribute.integer(1, INT64_MAX);  // Our graph filters while it is walked.
   } else if (attribute.is("SHARD_K_RATIO")) {

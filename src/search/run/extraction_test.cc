@@ -4,9 +4,9 @@
 #include <string>
 
 #include "base/numbers.h"
-#include "search/document/vector_text.h"
 #include "search/testing/test_index.h"
 #include "search/testing/test_vectors.h"
+#include "search/vector/exact.h"
 
 namespace cobnut::search {
 namespace {

@@ -15,10 +15,9 @@ bool fits_first_dialect(Bytes query, const Definition& definition, Budget& budge
   return parse_query(query, definition, options, &budget).ok();
 }
 
-Result<size_t> parse_query_option(std::span<const Bytes> args, Selection& selection,
-                                  std::optional<uint64_t>& timeout_ms) {
+bool accept_query_option(ArgReader& reader, Selection& selection,
+                         std::optional<uint64_t>& timeout_ms) {
   constexpr int64_t kTanhFactorMax = 10'000;
-  ArgReader reader(args);
   if (reader.accept("INKEYS")) {
     const std::span<const Bytes> keys = reader.list(kRowsMax);
     selection.in_keys.emplace(keys.begin(), keys.end());
@@ -31,10 +30,9 @@ Result<size_t> parse_query_option(std::span<const Bytes> args, Selection& select
   } else if (is_wholeness_option(reader.peek())) {
     reader.arg();
   } else {
-    return parse_query_option(args, selection.options);
+    return accept_query_option(reader, selection.options);
   }
-  if (!reader.ok()) return reader.error();
-  return args.size() - reader.left();
+  return true;
 }
 
 }  // namespace cobnut::search

@@ -1,13 +1,10 @@
 // The options that FT.SEARCH and FT.AGGREGATE share. Any thread.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
 
 #include "base/bytes.h"
-#include "base/result.h"
 #include "search/run/selection.h"
 
 namespace cobnut::search {
@@ -20,8 +17,8 @@ bool is_wholeness_option(Bytes arg);
 bool fits_first_dialect(Bytes query, const Definition& definition, Budget& budget);
 
 // Reads TIMEOUT, SCORER, BM25STD_TANH_FACTOR, INKEYS, a wholeness option or one of query/parse.h
-// from the start of `args`. Returns how many arguments it has, or 0 if it is none of these.
-Result<size_t> parse_query_option(std::span<const Bytes> args, Selection& selection,
-                                  std::optional<uint64_t>& timeout_ms);
+// from the start of `reader`. False: the next argument is none of these.
+bool accept_query_option(ArgReader& reader, Selection& selection,
+                         std::optional<uint64_t>& timeout_ms);
 
 }  // namespace cobnut::search

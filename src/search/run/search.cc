@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
+#include "resp/reply.h"
 #include "search/run/options.h"
 #include "search/schema/arg_reader.h"
 
@@ -49,23 +51,15 @@ class SearchParser {
       selection_.with_scores = true;
     else if (args_.accept("WITHSORTKEYS"))
       request_.with_sort_keys = true;
-    else
-      read_shared_option();
-  }
-
-  void read_shared_option() {
-    const std::span<const Bytes> rest = all_args_.last(args_.left());
-    Result<size_t> taken = parse_query_option(rest, selection_, request_.timeout_ms);
-    if (!taken) return args_.fail(taken.error());
-    if (*taken == 0) return refuse_option();
-    args_ = ArgReader(rest.subspan(*taken));
+    else if (!accept_query_option(args_, selection_, request_.timeout_ms))
+      refuse_option();
   }
 
   void refuse_option() {
     if (const std::optional<size_t> known = find_name(kUnsupportedOptions, args_.peek()))
       return args_.fail(not_supported(kUnsupportedOptions[*known]));
-    args_.fail("Unknown argument `" + shown(args_.peek()) + "` at position " +
-               std::to_string(all_args_.size() - args_.left()) + " for <main>");
+    args_.fail(formatted("Unknown argument `{}` at position {} for <main>", shown(args_.peek()),
+                         all_args_.size() - args_.left()));
   }
 
   void read_limit() {
@@ -75,8 +69,7 @@ class SearchParser {
 
   uint64_t read_row_count(Bytes name) {
     const uint64_t count = args_.integer(0, INT64_MAX);
-    if (count > kRowsMax)
-      args_.fail(std::string(name) + " exceeds maximum of " + std::to_string(kRowsMax));
+    if (count > kRowsMax) args_.fail(formatted("{} exceeds maximum of {}", name, kRowsMax));
     return count;
   }
 
@@ -119,7 +112,7 @@ class SearchParser {
 
   FieldNumber read_filtered_field(FieldType type, const char* type_name) {
     if (selection_.filters.size() == kFiltersMax)
-      args_.fail("ERR a query has at most " + std::to_string(kFiltersMax) + " filters");
+      args_.fail(formatted("ERR a query has at most {} filters", kFiltersMax));
     const Bytes name = args_.arg();
     const Field* const field = definition_.find(name);
     if (field != nullptr && field->type == type) return field->number;
@@ -161,11 +154,83 @@ class SearchParser {
   Selection& selection_ = request_.selection;
 };
 
+// ---- the reply
+
+constexpr size_t kStepsPerReplyRow = 5, kReplyBytesPerStep = 64;
+
+void write_sort_key(Reply& reply, const SearchRequest& request, const RowValue& value) {
+  if (value.kind == RowValue::Kind::kNull) return reply.null();
+  const bool is_number = value.kind == RowValue::Kind::kNumber && !request.has_raw_sort_keys;
+  reply.bulk((is_number ? '#' : '$') + value.text);
+}
+
+void write_values(Reply& reply, const ResultRow& row) {
+  reply.map(row.values.size());
+  for (const auto& [name, value] : row.values) {
+    reply.bulk(name);
+    if (value.kind == RowValue::Kind::kNull)
+      reply.null();
+    else
+      reply.bulk(value.text);
+  }
+}
+
+size_t parts_per_row(const SearchRequest& request) {
+  return size_t{1} + request.selection.with_scores + request.with_sort_keys + request.with_content;
+}
+
+// RESP3 has the parts of a row in a map. RESP2 has them bare.
+void write_row(Reply& reply, const SearchRequest& request, const ResultRow& row) {
+  const bool is_map = reply.resp() == 3;
+  const auto begin_part = [&](bool is_wanted, Bytes name) {
+    if (is_wanted && is_map) reply.simple(name);
+    return is_wanted;
+  };
+  if (is_map) reply.map(parts_per_row(request) + 1);
+  if (begin_part(true, "id")) reply.bulk(row.key);
+  if (begin_part(request.selection.with_scores, "score")) reply.real(row.score);
+  if (begin_part(request.with_sort_keys, "sortkey")) write_sort_key(reply, request, row.sort_value);
+  if (begin_part(request.with_content, "extra_attributes")) write_values(reply, row);
+  if (begin_part(is_map, "values")) reply.array(0);
+}
+
 }  // namespace
 
 Result<SearchRequest> parse_search(std::span<const Bytes> args, const Definition& definition,
                                    const QueryOptions& defaults) {
   return SearchParser(args, definition).parse(defaults);
+}
+
+void write_search(Reply& reply, const SearchRequest& request, const ResultRows& rows,
+                  Budget& budget) {
+  begin_results(reply, rows.total, rows.rows.size(), parts_per_row(request));
+  for (const ResultRow& row : rows.rows) {
+    write_row(reply, request, row);
+    budget.step(kStepsPerReplyRow + row.bytes() / kReplyBytesPerStep);
+  }
+  end_results(reply, rows.total);
+}
+
+void begin_results(Reply& reply, uint64_t total, size_t rows, size_t row_parts) {
+  if (reply.resp() == 2) {
+    reply.array(1 + rows * row_parts);
+    return reply.integer(static_cast<int64_t>(total));
+  }
+  reply.map(5);
+  reply.simple("attributes");
+  reply.array(0);
+  reply.simple("format");
+  reply.simple("STRING");
+  reply.simple("results");
+  reply.array(rows);
+}
+
+void end_results(Reply& reply, uint64_t total) {
+  if (reply.resp() == 2) return;
+  reply.simple("total_results");
+  reply.integer(static_cast<int64_t>(total));
+  reply.simple("warning");
+  reply.array(0);
 }
 
 }  // namespace cobnut::search

@@ -35,4 +35,8 @@ Result<SearchRequest> parse_search(std::span<const Bytes> args, const Definition
 void write_search(Reply& reply, const SearchRequest& request, const ResultRows& rows,
                   Budget& budget);
 
+// What FT.SEARCH and FT.AGGREGATE write around their rows. In RESP2 a row has `row_parts` elements.
+void begin_results(Reply& reply, uint64_t total, size_t rows, size_t row_parts);
+void end_results(Reply& reply, uint64_t total);
+
 }  // namespace cobnut::search

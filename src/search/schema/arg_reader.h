@@ -24,6 +24,7 @@ class ArgReader {
   explicit ArgReader(std::span<const Bytes> args) : args_(args) {}
 
   size_t left() const { return args_.size(); }
+  std::span<const Bytes> rest() const { return args_; }
   Bytes peek(size_t ahead = 0) const { return ahead < left() ? args_[ahead] : ""; }
   bool accept(Bytes keyword);  // takes the next argument if it is this one, in any case
 

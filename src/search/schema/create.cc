@@ -2,7 +2,7 @@
 
 #include <cfloat>
 
-#include "base/numbers.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "search/schema/arg_reader.h"
 #include "search/schema/keywords.h"
@@ -134,7 +134,7 @@ void read_fields(ArgReader& args, Definition& definition) {
     Field field = read_field(args, definition.on);
     if (definition.find(field.name)) args.fail("Duplicate field in schema - " + shown(field.name));
     if (definition.fields.size() == Definition::kFieldsMax) {
-      args.fail("Schema is limited to " + to_text(Definition::kFieldsMax) + " fields");
+      args.fail(formatted("Schema is limited to {} fields", Definition::kFieldsMax));
     }
     field.number = definition.fields.size();
     definition.fields.push_back(std::move(field));
@@ -199,8 +199,8 @@ void check_size(ArgReader& reader, const auto& args) {
   size_t bytes = 0;
   for (const auto& arg : args) bytes += arg.size();
   if (bytes <= Definition::kBytesMax) return;
-  reader.fail("ERR the definition of an index is limited to " + to_text(Definition::kBytesMax) +
-              " bytes");
+  reader.fail(
+      formatted("ERR the definition of an index is limited to {} bytes", Definition::kBytesMax));
 }
 
 Result<Definition> with_fields(ArgReader& reader, Definition definition) {

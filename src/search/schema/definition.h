@@ -2,6 +2,7 @@
 // Plain data. It does not change once it is parsed, so any thread may read it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -76,17 +77,12 @@ struct Definition {
   bool max_text_fields = false, index_all = false;
 
   bool covers(Bytes key) const {
-    for (const std::string& prefix : prefixes) {
-      if (key.starts_with(prefix)) return true;
-    }
-    return false;
+    return std::ranges::any_of(prefixes, [key](Bytes prefix) { return key.starts_with(prefix); });
   }
 
   const Field* find(Bytes field_name) const {  // null: there is none
-    for (const Field& field : fields) {
-      if (field.name == field_name) return &field;
-    }
-    return nullptr;
+    const auto found = std::ranges::find(fields, field_name, &Field::name);
+    return found == fields.end() ? nullptr : &*found;
   }
 
   bool operator==(const Definition&) const = default;

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "search/segment/inverter.h"
+#include "base/hash.h"
 #include "search/segment/points.h"
 #include "search/text/tokenizer.h"
 #include "search/text/unicode.h"
@@ -18,6 +18,130 @@ constexpr size_t kInputBytesMax = size_t{1} << 20;
 // The positions between two texts of a JSON array, as Redis's MULTI_TEXT_SLOP. No phrase spans it.
 constexpr uint32_t kPositionsBetweenValues = 100;
 constexpr size_t kStepsPerTerm = 15;
+
+// Collects the terms of some documents, and turns them into the dictionary of their segment.
+// Cost: a hash lookup for each occurrence, and one sort of the distinct terms.
+class Inverter {
+ public:
+  Inverter(const SegmentLayout& layout, Budget& budget) : layout_(layout), budget_(budget) {
+    const size_t terms_expected = layout.texts.empty() ? 16 : 128;  // in one document
+    texts_.reserve(16 * terms_expected);
+    terms_.reserve(terms_expected);
+    occurrences_.reserve(terms_expected);
+    table_.assign(2 * terms_expected, kNone);
+  }
+
+  // Documents ascend, and so do the positions in each. Only words have a field and a position.
+  void add(TermSpace space, Bytes text, DocId doc_id, FieldNumber field = 0,
+           uint32_t position = 0) {
+    const auto occurrence = static_cast<uint32_t>(occurrences_.size());
+    occurrences_.push_back({doc_id, position, kNone, field});
+
+    const auto offset = static_cast<uint32_t>(texts_.size());
+    texts_.append(space.prefix()).append(text);
+    const Bytes term = Bytes(texts_).substr(offset);
+    const auto hash = static_cast<uint32_t>(keyed_hash(term));
+    uint32_t& slot = slot_for(term, hash);
+    if (slot != kNone) {
+      texts_.erase(offset);
+      occurrences_[terms_[slot].last].next = occurrence;
+      terms_[slot].last = occurrence;
+      return;
+    }
+    slot = static_cast<uint32_t>(terms_.size());
+    terms_.push_back(
+        {head_of(term), offset, static_cast<uint32_t>(term.size()), hash, occurrence, occurrence});
+    if (2 * terms_.size() > table_.size()) grow_table();
+  }
+
+  // It also sets each `frequency_max`.
+  Terms finish(std::span<Norms> norms) {
+    std::sort(terms_.begin(), terms_.end(), stepping(budget_, [this](const Term& a, const Term& b) {
+                return a.head != b.head ? a.head < b.head : text_of(a) < text_of(b);
+              }));
+    TermsWriter writer(texts_.size() + 4 * (terms_.size() + occurrences_.size()));
+    for (const Term& term : terms_) {
+      if (!budget_.step(5)) break;
+      if (TermSpace::is_word(text_of(term))) {
+        write_word(term, writer, norms);
+      } else {
+        write_tag(term, writer);
+      }
+      writer.end_term(text_of(term));
+    }
+    return writer.finish(budget_);
+  }
+
+ private:
+  static constexpr uint32_t kNone = UINT32_MAX;
+
+  struct Term {
+    uint64_t head;
+    uint32_t offset, size;  // where the term's text lies in texts_
+    uint32_t hash;
+    uint32_t first, last;  // indexes into occurrences_
+  };
+  struct Occurrence {
+    DocId doc_id;
+    uint32_t position;
+    uint32_t next;  // the next occurrence of the same term
+    FieldNumber field;
+  };
+
+  Bytes text_of(const Term& term) const { return {texts_.data() + term.offset, term.size}; }
+  uint32_t& slot_for(Bytes text, uint32_t hash) {
+    for (size_t at = hash;; at++) {
+      uint32_t& slot = table_[at & (table_.size() - 1)];
+      if (slot == kNone) return slot;
+      if (terms_[slot].hash == hash && same_bytes(text_of(terms_[slot]), text)) return slot;
+    }
+  }
+
+  void grow_table() {
+    table_.assign(4 * table_.size(), kNone);
+    for (uint32_t i = 0; i < terms_.size(); i++) {
+      slot_for(text_of(terms_[i]), terms_[i].hash) = i;
+      budget_.step();
+    }
+  }
+
+  void write_tag(const Term& term, TermsWriter& writer) {
+    DocId last = kNoDocId;
+    for (uint32_t at = term.first; at != kNone && budget_.step(); at = occurrences_[at].next) {
+      if (occurrences_[at].doc_id == last) continue;
+      last = occurrences_[at].doc_id;
+      writer.add_posting(last, {});
+    }
+  }
+
+  void write_word(const Term& term, TermsWriter& writer, std::span<Norms> norms) {
+    const Bytes word = text_of(term).substr(TermSpace::kBytes);
+    const bool only_marks_positions = word == kJoinedTerm || word == kFillerTerm;
+    std::string encoded;
+    for (uint32_t at = term.first; at != kNone; encoded.clear()) {
+      const DocId doc_id = occurrences_[at].doc_id;
+      uint32_t position = 0;
+      double frequency = 0;
+      for (; at != kNone && occurrences_[at].doc_id == doc_id; at = occurrences_[at].next) {
+        const Occurrence& occurrence = occurrences_[at];
+        layout_.put_occurrence(encoded, occurrence.position - position, occurrence.field);
+        position = occurrence.position;
+        frequency += layout_.definition->fields[occurrence.field].weight;
+        budget_.step();
+      }
+      writer.add_posting(doc_id, encoded);
+      if (only_marks_positions) continue;
+      norms[doc_id].frequency_max = std::max(norms[doc_id].frequency_max, Norms::cut(frequency));
+    }
+  }
+
+  const SegmentLayout& layout_;
+  Budget& budget_;
+  std::string texts_;
+  std::vector<Term> terms_;
+  std::vector<Occurrence> occurrences_;
+  std::vector<uint32_t> table_;  // indexes into terms_; its size is a power of two
+};
 
 class SegmentBuilder {
  public:

@@ -11,8 +11,7 @@ size_t first_index(const std::vector<DocId>& owners, DocId owner) {
       (owner == 0 || owners[owner - 1] != owner)) {
     return owner;
   }
-  return static_cast<size_t>(std::lower_bound(owners.begin(), owners.end(), owner) -
-                             owners.begin());
+  return static_cast<size_t>(std::ranges::lower_bound(owners, owner) - owners.begin());
 }
 
 }  // namespace

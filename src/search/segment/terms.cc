@@ -22,10 +22,7 @@ struct TermEntry {
 };
 
 size_t common_prefix(Bytes a, Bytes b) {
-  const size_t most = std::min(a.size(), b.size());
-  size_t size = 0;
-  while (size < most && a[size] == b[size]) size++;
-  return size;
+  return static_cast<size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
 }
 
 }  // namespace

@@ -5,10 +5,8 @@
 #include <cstdint>
 #include <tuple>
 
-#include "search/match/reservation.h"
 #include "search/segment/encoding.h"
 #include "search/text/characters.h"
-#include "search/text/graphemes.h"
 #include "search/text/unicode.h"
 
 namespace cobnut::search {

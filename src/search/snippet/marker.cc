@@ -7,7 +7,6 @@
 
 #include "search/segment/encoding.h"
 #include "search/text/characters.h"
-#include "search/text/graphemes.h"
 #include "search/text/tokenizer.h"
 #include "search/text/unicode.h"
 
@@ -204,12 +203,7 @@ bool Marker::mark_affix(const Wanted& wanted, TextRange word) {
 }
 
 void Marker::add(TextRange range, uint64_t operand) {
-  if (marks_.size() == marks_.capacity()) {
-    const size_t more = std::max<size_t>(marks_.capacity(), 16);
-    if (!memory_.take(more * sizeof(Mark))) return;
-    marks_.reserve(marks_.capacity() + more);
-  }
-  marks_.push_back({range, operand});
+  if (marks_.size() < marks_.capacity() || memory_.grow(marks_)) marks_.push_back({range, operand});
 }
 
 // Widens each mark to whole graphemes, and joins those that overlap or touch.

@@ -16,7 +16,6 @@
 
 #include "base/bytes.h"
 #include "search/budget.h"
-#include "search/match/reservation.h"
 #include "search/query/query.h"
 
 namespace cobnut::search {

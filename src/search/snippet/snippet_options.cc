@@ -1,6 +1,6 @@
 #include "search/snippet/snippet_options.h"
 
-#include "base/numbers.h"
+#include "base/format.h"
 #include "search/schema/definition.h"
 
 namespace cobnut::search {
@@ -17,7 +17,7 @@ std::vector<std::string> read_snippet_fields(ArgReader& args) {
 std::string read_markup(ArgReader& args) {
   const Bytes text = args.arg();
   if (text.size() <= SnippetOptions::kMarkupBytesMax) return std::string(text);
-  args.fail_argument("It has more than " + to_text(SnippetOptions::kMarkupBytesMax) + " bytes");
+  args.fail_argument(formatted("It has more than {} bytes", SnippetOptions::kMarkupBytesMax));
   return "";
 }
 
@@ -55,7 +55,7 @@ bool SnippetOptions::read_clause(ArgReader& args) {
     return false;
   }
   if (highlights.size() + summaries.size() > kClausesMax)
-    args.fail("ERR a query has at most " + to_text(kClausesMax) + " of HIGHLIGHT and SUMMARIZE");
+    args.fail(formatted("ERR a query has at most {} of HIGHLIGHT and SUMMARIZE", kClausesMax));
   return true;
 }
 

@@ -8,7 +8,6 @@
 
 #include "base/numbers.h"
 #include "resp/reply_text.h"
-#include "search/aggregate/aggregate_plan.h"
 #include "search/aggregate/hybrid.h"
 #include "search/aggregate/pipeline_run.h"
 #include "search/run/selection.h"

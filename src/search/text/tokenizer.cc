@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/quoting.h"
 #include "search/text/characters.h"
 #include "search/text/unicode.h"
 
@@ -10,12 +11,6 @@ namespace cobnut::search {
 namespace {
 
 constexpr size_t kStemmedBytesMin = 4;  // Redis's MINSTEMLEN
-
-Bytes trimmed(Bytes text) {
-  while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
-  return text;
-}
 
 bool may_have_case(Bytes text) {
   return std::any_of(text.begin(), text.end(),

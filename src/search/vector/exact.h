@@ -1,5 +1,5 @@
 // Vectors as keys and queries have them: the little-endian bytes of one of six types. This file
-// checks them, makes them from numbers, and computes the distances that replies show.
+// checks them, makes them from numbers or texts, and computes the distances that replies show.
 //
 // Any thread, no state. Each function takes time in proportion to the dimensions.
 #pragma once
@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/result.h"
 #include "search/schema/vector_options.h"
 
 namespace cobnut::search {
@@ -18,6 +19,14 @@ bool is_valid_vector(const VectorOptions& options, Bytes vector);
 
 // Appends a number of a JSON array, rounded to the type. False: the type cannot hold it.
 bool append_element(VectorType type, double number, std::string& vector);
+
+// A vector may also be a text as pgvector prints it: "[1,-2.5,3e-07]".
+// Whether a hash's field or a parameter is meant as such a text. One of the binary size must be
+// valid. Read as floats, it would end with an element above 1e17.
+bool is_vector_text(const VectorOptions& options, Bytes value);
+
+// Returns a valid vector. A number may have spaces around it. An error shows no part of the text.
+Result<std::string> parse_vector_text(const VectorOptions& options, Bytes text);
 
 // Converts the first `numbers.size()` elements.
 void read_elements(VectorType type, Bytes vector, std::span<double> numbers);

@@ -189,8 +189,7 @@ Slot Generation::take_from_tail() {
 }
 
 std::vector<Generation::Linking>::iterator Generation::find_linking(Slot slot) {
-  return std::find_if(linking_.begin(), linking_.end(),
-                      [&](const Linking& linking) { return linking.slot == slot; });
+  return std::ranges::find(linking_, slot, &Linking::slot);
 }
 
 }  // namespace cobnut::search::ann

@@ -3,13 +3,6 @@
 #include <algorithm>
 
 namespace cobnut::search::ann {
-namespace {
-
-bool has_slot(const std::vector<Slot>& slots, Slot slot) {
-  return std::find(slots.begin(), slots.end(), slot) != slots.end();
-}
-
-}  // namespace
 
 Graph::Graph(const GraphNodes& nodes, size_t ef_construction)
     : nodes_(nodes), ef_construction_(std::max(ef_construction, nodes.m())) {}
@@ -148,9 +141,10 @@ size_t Graph::mend_level(Slot slot, size_t level) {
   const size_t dead = old.size() - kept.size();
   if (dead == 0) return 0;
   for (const Slot gone : old) {
-    if (has_slot(kept, gone)) continue;
+    if (std::ranges::contains(kept, gone)) continue;
     SlotList offers = read(gone, level);
-    std::erase_if(offers, [&](Slot offer) { return offer == slot || has_slot(kept, offer); });
+    std::erase_if(offers,
+                  [&](Slot offer) { return offer == slot || std::ranges::contains(kept, offer); });
     drop_dead(offers);
     const NearNodes sorted = by_distance(slot, offers);
     const auto best = std::find_if(sorted.begin(), sorted.end(),

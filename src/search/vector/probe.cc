@@ -19,15 +19,49 @@ namespace {
 // Owner: one query. Cost: 16 bytes a candidate, counted in the budget.
 class Shortlist {
  public:
-  Shortlist(const VectorSearch& search, Budget& budget);
+  Shortlist(const VectorSearch& search, Budget& budget)
+      : count_(search.radius ? 0 : search.count),
+        budget_(budget),
+        limit_(search.radius.value_or(std::numeric_limits<double>::infinity())) {}
 
   bool wants(float lower) const { return lower <= limit_; }
-  void add(VectorCandidate candidate);    // REQUIRES: wants() it
-  std::vector<VectorCandidate> finish();  // by rising lower bound, and then by serial
+  // REQUIRES: wants() it
+  void add(VectorCandidate candidate) {
+    if (candidates_.size() == candidates_.capacity()) make_room();
+    if (!budget_.ok()) return;
+    candidates_.push_back(candidate);
+    if (count_ == 0 || candidate.upper >= limit_) return;
+    if (uppers_.size() == count_) {
+      std::pop_heap(uppers_.begin(), uppers_.end());
+      uppers_.pop_back();
+    }
+    uppers_.push_back(candidate.upper);
+    std::push_heap(uppers_.begin(), uppers_.end());
+    if (uppers_.size() == count_) limit_ = uppers_.front();
+  }
+
+  // The candidates come by rising lower bound, and then by serial.
+  std::vector<VectorCandidate> finish() {
+    if (!budget_.ok()) return {};
+    drop_unwanted();
+    std::sort(candidates_.begin(), candidates_.end(), [&](const auto& a, const auto& b) {
+      budget_.step();
+      return a.lower != b.lower ? a.lower < b.lower : a.serial < b.serial;
+    });
+    return std::move(candidates_);
+  }
 
  private:
-  void drop_unwanted();
-  void make_room();
+  void drop_unwanted() {
+    std::erase_if(candidates_, [&](const auto& candidate) { return !wants(candidate.lower); });
+  }
+
+  void make_room() {
+    drop_unwanted();
+    const size_t now = candidates_.capacity();
+    const size_t wanted = std::max({size_t{64}, now, 2 * candidates_.size()});
+    if (budget_.take((wanted - now) * sizeof(VectorCandidate))) candidates_.reserve(wanted);
+  }
 
   const size_t count_;  // 0 for a range
   Budget& budget_;
@@ -35,46 +69,6 @@ class Shortlist {
   std::vector<float> uppers_;  // a heap of the count_ lowest upper bounds, the highest first
   std::vector<VectorCandidate> candidates_;
 };
-
-Shortlist::Shortlist(const VectorSearch& search, Budget& budget)
-    : count_(search.radius ? 0 : search.count),
-      budget_(budget),
-      limit_(search.radius.value_or(std::numeric_limits<double>::infinity())) {}
-
-void Shortlist::add(VectorCandidate candidate) {
-  if (candidates_.size() == candidates_.capacity()) make_room();
-  if (!budget_.ok()) return;
-  candidates_.push_back(candidate);
-  if (count_ == 0 || candidate.upper >= limit_) return;
-  if (uppers_.size() == count_) {
-    std::pop_heap(uppers_.begin(), uppers_.end());
-    uppers_.pop_back();
-  }
-  uppers_.push_back(candidate.upper);
-  std::push_heap(uppers_.begin(), uppers_.end());
-  if (uppers_.size() == count_) limit_ = uppers_.front();
-}
-
-std::vector<VectorCandidate> Shortlist::finish() {
-  if (!budget_.ok()) return {};
-  drop_unwanted();
-  std::sort(candidates_.begin(), candidates_.end(), [&](const auto& a, const auto& b) {
-    budget_.step();
-    return a.lower != b.lower ? a.lower < b.lower : a.serial < b.serial;
-  });
-  return std::move(candidates_);
-}
-
-void Shortlist::drop_unwanted() {
-  std::erase_if(candidates_, [&](const auto& candidate) { return !wants(candidate.lower); });
-}
-
-void Shortlist::make_room() {
-  drop_unwanted();
-  const size_t now = candidates_.capacity();
-  const size_t wanted = std::max({size_t{64}, now, 2 * candidates_.size()});
-  if (budget_.take((wanted - now) * sizeof(VectorCandidate))) candidates_.reserve(wanted);
-}
 
 class Probe {
  public:

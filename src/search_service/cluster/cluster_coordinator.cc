@@ -8,8 +8,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/backoff.h"
 #include "base/clock.h"
-#include "search/aggregate/aggregate_plan.h"
 #include "search/explain/profiler.h"
 #include "search/run/prepared_query.h"
 #include "search_service/cluster/masters.h"
@@ -34,7 +34,6 @@ class ClusterCoordinator final : public Coordinator {
   void push_catalog() override {
     retry([&] { return level_catalogs(NodeRequest::Kind::kMergeChange); });
   }
-  void require_synonyms() override;
   search::ResultRows find(const IndexPointer& index, const search::Selection& selection,
                           RowAccess access) override;
   void feed(const IndexPointer& index, const search::AggregateRequest& aggregate,
@@ -62,7 +61,7 @@ class ClusterCoordinator final : public Coordinator {
 // The pauses double, and take about two seconds together.
 void ClusterCoordinator::retry(const std::function<Status()>& attempt) {
   constexpr int kAttemptsMax = 24;
-  constexpr int64_t kPauseMsMax = 128;
+  constexpr Backoff kPauseMs(1, 128);
   const size_t bytes_before = task_.bytes();
   for (int attempts = 1; task_.ok(); attempts++) {
     const Status outcome = attempt();
@@ -71,8 +70,7 @@ void ClusterCoordinator::retry(const std::function<Status()>& attempt) {
       return task_.fail("TRYAGAIN " + outcome.error());
     task_.give_back(task_.bytes() - bytes_before);
     Signal never;
-    task_.await(WaitKind::kIndex, never,
-                monotonic_clock_ms() + std::min((int64_t{1} << attempts) / 4, kPauseMsMax));
+    task_.await(WaitKind::kIndex, never, monotonic_clock_ms() + kPauseMs.after(attempts - 1));
   }
 }
 
@@ -103,14 +101,6 @@ void ClusterCoordinator::pull_catalog() {
 bool ClusterCoordinator::may_be_behind() const {
   const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
   return view->myself().slots.empty() || task_.indexes.pulled_epoch.load() != view->current_epoch;
-}
-
-void ClusterCoordinator::require_synonyms() {
-  NodeRequest request{.kind = NodeRequest::Kind::kAllowSynonyms};
-  retry([&]() -> Status {
-    const Result<Answers> answers = ask_whole(request);
-    return answers.ok() ? Status(Ok{}) : Error{answers.error()};
-  });
 }
 
 // Each master gets the entries that some other node has. A replica has to wait for its master's.
@@ -148,7 +138,6 @@ bool is_dropped(IndexPointer index) {
 
 // The index is looked at after the digest. So a node with that digest means the same index by this
 // name: the one whose prefixes the user may read.
-// There are no answers if a master is too old for the request.
 Masters::Answers ClusterCoordinator::ask_about(const IndexPointer& index, NodeRequest request) {
   request.index = index->definition().name;
   request.field_count = index->definition().fields.size();
@@ -162,12 +151,11 @@ Masters::Answers ClusterCoordinator::ask_about(const IndexPointer& index, NodeRe
     if (request.is_query()) syncs.add_to(request);
     request.digest = task_.indexes.index_set()->digest;
     if (is_dropped(index)) task_.fail(kDropped);
-    const bool is_known = !request.is_recent() || !masters_.has_old_master();
-    answers = is_known ? ask_whole(request) : Answers();
+    answers = ask_whole(request);
     return answers.ok() ? Status(Ok{}) : Error{answers.error()};
   });
   if (!task_.admit()) return {};
-  if (request.is_query() && !answers->empty()) syncs.note_delivered();
+  if (request.is_query()) syncs.note_delivered();
   return std::move(*answers);
 }
 
@@ -180,8 +168,6 @@ search::ResultRows ClusterCoordinator::find(const IndexPointer& index,
   std::vector<search::ResultRows> parts;
   for (NodeAnswer& answer : ask_about(index, std::move(request)))
     parts.push_back(std::move(answer.rows));
-  if (access != RowAccess::kReturn && masters_.has_old_master())
-    return find(index, selection, RowAccess::kReturn);
   const search::StageTimer timer(task_.profiler, search::stages::kMerger);
   search::ResultRows merged = search::merge_rows(selection, std::move(parts), task_);
   timer.count(merged.rows.size());
@@ -219,7 +205,7 @@ bool ClusterCoordinator::merge_parts(const IndexPointer& index,
 // A master that is unreachable misses the uses, and the client still gets its rows.
 void ClusterCoordinator::note_uses(const std::vector<std::string>& keys) {
   Coordinator::note_uses(keys);
-  if (!tells_uses_ || masters_.has_old_master()) return;
+  if (!tells_uses_) return;
   NodeRequest request{.kind = NodeRequest::Kind::kNoteUses};
   request.selection.in_keys = keys;
   tells_uses_ = masters_.tell(request);

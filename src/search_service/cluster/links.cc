@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "cluster/key_migration/key_migrator.h"
 #include "search/budget.h"
 #include "server_state/cluster_view.h"
 #include "server_state/server.h"
@@ -33,7 +32,7 @@ NodeRoute route_to(const NodeView& node, Server& server) {
   const Options& options = server.options.current();
   const std::shared_ptr<const TlsContext> tls = server.tls.get().cluster;
   const uint16_t port = node.port_for(tls != nullptr);
-  return {node.id, node.ip, options.bind_source_addr, port, tls, login_of_node(options)};
+  return {node.id, node.ip, options.bind_source_addr, port, tls, login_at_nodes(options)};
 }
 
 Exchange::Responses Exchange::end() {
@@ -133,11 +132,7 @@ Links::Link Links::connect(const NodeRoute& route) {
   Link link{
       .client = std::make_unique<RespClient>(*loop_, static_cast<Mailbox&>(*this), to, kSettings),
       .awaits_login = !route.login.empty()};
-  if (link.awaits_login) {
-    std::vector<std::string> argv = {"AUTH"};
-    argv.insert(argv.end(), route.login.begin(), route.login.end());
-    link.client->send(argv);
-  }
+  if (link.awaits_login) link.client->send(route.login.request());
   return link;
 }
 

@@ -17,6 +17,7 @@
 #include "base/mutex.h"
 #include "base/thread.h"
 #include "memory/query_budget.h"
+#include "peer/login.h"
 #include "peer/resp_client.h"
 #include "shard/mailbox.h"
 #include "shard/signal.h"
@@ -34,7 +35,7 @@ struct NodeRoute {
   std::string host, source_ip;
   uint16_t port = 0;
   std::shared_ptr<const TlsContext> tls;  // nullptr: the link is plain
-  std::vector<std::string> login;         // the arguments of AUTH; empty: none is sent
+  Login login;
 
   bool operator==(const NodeRoute&) const = default;
 };

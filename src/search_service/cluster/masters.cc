@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "resp/request_encoder.h"
 #include "search/explain/profiler.h"
@@ -19,7 +20,7 @@ namespace cobnut::search_service {
 namespace {
 
 std::string describe(const NodeView& node) {
-  return "the master " + node.ip + ":" + std::to_string(node.port_for(false));
+  return formatted("the master {}:{}", node.ip, node.port_for(false));
 }
 
 bool is_unreachable(const NodeView* node) {
@@ -61,7 +62,7 @@ Result<Masters::Answers> Masters::ask(NodeRequest& request) {
     const auto taken = responses.extract(asked_[i]->id);
     if (taken.empty()) continue;  // it is this node, or another one has failed first
     const Response& response = taken.mapped();
-    if (response.kind != Response::Kind::kString) return refusal_of(*asked_[i], request, response);
+    if (response.kind != Response::Kind::kString) return refusal_of(*asked_[i], response);
     answers[i] = answer_of_other(request, i, response.text);
   }
   return answers;
@@ -77,7 +78,7 @@ NodeAnswer Masters::answer_of_myself(const NodeRequest& request, size_t place) {
 }
 
 NodeAnswer Masters::answer_of_other(const NodeRequest& request, size_t place, Bytes message) {
-  if (!is_profiled(request) || !others_profile_) return decode_answer(message, task_);
+  if (!is_profiled(request)) return decode_answer(message, task_);
   return keep_profile(decode_profiled_answer(message, task_), place);
 }
 
@@ -128,7 +129,7 @@ std::shared_ptr<Exchange> Masters::send(const NodeRequest& request) {
   const std::string message = encode(request, task_);
   if (!task_.ok()) return nullptr;
   const Bytes argv[] = {"FT._NODE", request.writes() ? "WRITE" : "READ", message, "PROFILE"};
-  const size_t argc = is_profiled(request) && others_profile_ ? 4 : 3;
+  const size_t argc = is_profiled(request) ? 4 : 3;
   const size_t limit = is_exempt_ ? SIZE_MAX : task_.server.query_memory_limit();
   auto exchange = std::make_shared<Exchange>(encode_request(std::span(argv, argc)), routes.size(),
                                              task_.server.query_budget, limit);
@@ -154,20 +155,11 @@ Status Masters::await(Exchange& exchange, int64_t until_ms) {
 }
 
 // An error about the query itself reaches the client as it is. Each master has its own stores.
-Error Masters::refusal_of(const NodeView& node, const NodeRequest& request,
-                          const Response& response) {
+Error Masters::refusal_of(const NodeView& node, const Response& response) {
   const std::string& text = response.text;
   if (response.kind == Response::Kind::kLost) return {silence_of(node).message + ": " + text};
   std::string refusal = describe(node) + " has replied " + printable(text);
-  if (text == kMalformedMessage && request.is_recent()) {
-    has_old_master_ = true;
-  } else if (text == kOtherVersion) {
-    task_.fail("ERR " + describe(node) +
-               " lacks synonyms: upgrade it to Cobnut 0.6.0 or later first");
-  } else if (text.starts_with("ERR wrong number of arguments") && is_profiled(request) &&
-             others_profile_) {
-    others_profile_ = false;
-  } else if (text == Exchange::kNoRoom) {
+  if (text == Exchange::kNoRoom) {
     task_.await_exemption();
     is_exempt_ = true;
   } else if (text.starts_with("ERR unknown command")) {
@@ -211,27 +203,14 @@ Status Masters::check_coverage(const Answers& answers) {
   return Ok{};
 }
 
-void Masters::check_types(const Answers& answers) {
-  const auto old =
-      std::ranges::find_if(answers, [](const NodeAnswer& answer) { return !mirrors_of(answer); });
-  if (old == answers.end()) return;
-  for (const NodeAnswer& answer : answers) {
-    if (const std::optional<std::string> field = typed_field_of(answer))
-      return task_.fail(ignored_type_error(*field, describe(*asked_[old - answers.begin()])));
-  }
-}
-
 void Masters::check_mirrors(const Answers& answers) {
-  check_types(answers);
   std::map<std::string, const NodeView*> mirrored;  // by the name of the map
   for (size_t i = 0; i < answers.size(); i++) {
-    for (std::string& map : mirrors_of(answers[i]).value_or(std::vector<std::string>()))
-      mirrored.emplace(std::move(map), asked_[i]);
+    for (std::string& map : mirrors_of(answers[i])) mirrored.emplace(std::move(map), asked_[i]);
   }
   for (const auto& [map, node] : mirrored) {
     for (size_t i = 0; i < answers.size(); i++) {
-      const std::optional<std::vector<std::string>> its = mirrors_of(answers[i]);
-      if (!its || std::ranges::count(*its, map) > 0) continue;
+      if (std::ranges::count(mirrors_of(answers[i]), map) > 0) continue;
       return task_.fail("STORE map '" + printable(map) + "' is not whole: " + describe(*node) +
                         " mirrors it, but " + describe(*asked_[i]) + " does not");
     }

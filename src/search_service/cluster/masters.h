@@ -26,32 +26,26 @@ class Masters {
   Result<Answers> ask(NodeRequest& request);
   // Sends it to the other masters that are up, and waits briefly. False: one has not answered.
   bool tell(const NodeRequest& request);
-  // Whether a master has refused a kind of request that its version lacks.
-  bool has_old_master() const { return has_old_master_; }
   // Whether the answers of the last ask() cover each slot once, with all its keys.
   Status check_coverage(const Answers& answers);
-  // Fails the task if only some masters of the last ask() have answered a query from a mirror,
-  // or have known the types of its columns.
+  // Fails the task if only some masters of the last ask() have answered a query from a mirror.
   void check_mirrors(const Answers& answers);
 
  private:
   Status choose_nodes();
-  void check_types(const Answers& answers);
   bool is_profiled(const NodeRequest& request) const;
   NodeAnswer answer_of_myself(const NodeRequest& request, size_t place);
   NodeAnswer answer_of_other(const NodeRequest& request, size_t place, Bytes message);
   NodeAnswer keep_profile(ProfiledAnswer profiled, size_t place);
   std::shared_ptr<Exchange> send(const NodeRequest& request);
   Status await(Exchange& exchange, int64_t until_ms);
-  Error refusal_of(const NodeView& node, const NodeRequest& request, const Response& response);
+  Error refusal_of(const NodeView& node, const Response& response);
 
   SearchTask& task_;
   std::shared_ptr<const ClusterView> view_;
   std::vector<const NodeView*> asked_;  // they point into view_
   std::set<std::string> targets_;       // nodes that own no slot, but have got keys by MIGRATE
-  bool has_old_master_ = false;
-  bool others_profile_ = true;  // false: a master of 0.5.0 has refused it
-  bool is_exempt_ = false;      // SearchTask::await_exemption() has returned
+  bool is_exempt_ = false;              // SearchTask::await_exemption() has returned
 };
 
 }  // namespace cobnut::search_service

@@ -1,20 +1,17 @@
 #include "search_service/cluster/messages.h"
 
-#include <algorithm>
 #include <array>
 #include <bit>
 #include <optional>
 #include <tuple>
 #include <type_traits>
 
-#include "server_state/feature_table.h"
-
 namespace cobnut::search_service {
 namespace {
 
-constexpr uint64_t kFormat = 1;  // rises with each change to what members_of() lists
-// The same members. An older node would drop the synonyms of an entry, so it must not read one.
-constexpr uint64_t kSynonymsFormat = 2;
+constexpr uint64_t kFormat = 2;     // rises with each change to what members_of() lists
+constexpr uint64_t kFormatMin = 1;  // Version 0.7.0 sends both formats, with the same members.
+constexpr char kOtherVersion[] = "ERR the nodes have different versions of FT._NODE";
 constexpr size_t kBytesPerStep = 64;
 
 template <typename T, typename... Any>
@@ -94,13 +91,6 @@ bool is_allowed(const search::Profile& profile) {
   return missing == 0;
 }
 
-uint64_t format_for(const std::vector<EncodedEntry>& entries) {
-  const auto has_synonyms = [](const EncodedEntry& entry) {
-    return features_of_index(entry.second) != 0;
-  };
-  return std::ranges::any_of(entries, has_synonyms) ? kSynonymsFormat : kFormat;
-}
-
 // The bytes of a double are reversed, so a round number makes a short varint.
 uint64_t bits_of(double number) { return std::byteswap(std::bit_cast<uint64_t>(number)); }
 double double_of(uint64_t bits) { return std::bit_cast<double>(std::byteswap(bits)); }
@@ -109,8 +99,8 @@ class MessageWriter {
  public:
   explicit MessageWriter(search::Budget& budget) : budget_(budget) {}
 
-  std::string message(uint64_t format, const auto& whole) && {
-    write(format);
+  std::string message(const auto& whole) && {
+    write(kFormat);
     write(whole);
     return std::move(bytes_);
   }
@@ -122,7 +112,7 @@ class MessageWriter {
   }
   void write(double number) { write(bits_of(number)); }
   void write(search::Language language) { write(std::string(name_of(language))); }
-  // Nodes of 0.4 refuse search-min-prefix. So it comes last, and only if it is not the default.
+  // The value of search-min-prefix comes last, and only if it is not the default.
   void write(const NodeRequest& request) {
     write<NodeRequest>(request);
     const uint32_t affix_bytes_min = request.selection.options.affix_bytes_min;
@@ -167,7 +157,7 @@ class MessageReader {
   template <typename T>
   T message() && {
     const uint64_t format = varint();
-    if (format != kFormat && format != kSynonymsFormat) budget_.fail(kOtherVersion);
+    if (format < kFormatMin || format > kFormat) budget_.fail(kOtherVersion);
     T whole;
     read(whole);
     require(left_.empty());
@@ -246,17 +236,15 @@ class MessageReader {
 }  // namespace
 
 std::string encode(const NodeRequest& request, search::Budget& budget) {
-  const bool asks_for_synonyms = request.kind == NodeRequest::Kind::kAllowSynonyms;
-  const uint64_t format = asks_for_synonyms ? kSynonymsFormat : format_for(request.entries);
-  return MessageWriter(budget).message(format, request);
+  return MessageWriter(budget).message(request);
 }
 
 std::string encode(const NodeAnswer& answer, search::Budget& budget) {
-  return MessageWriter(budget).message(format_for(answer.entries), answer);
+  return MessageWriter(budget).message(answer);
 }
 
 std::string encode(const ProfiledAnswer& answer, search::Budget& budget) {
-  return MessageWriter(budget).message(kFormat, answer);
+  return MessageWriter(budget).message(answer);
 }
 
 NodeRequest decode_request(Bytes bytes, search::Budget& budget) {

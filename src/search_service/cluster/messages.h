@@ -1,6 +1,6 @@
 // The requests and answers of FT._NODE, and their encoding: the version of the format, then
 // the members in their order. Integers are varints, and a length precedes each string and list.
-// A recipe and a part are written only where they are needed, since 0.4.0 does not know them.
+// A recipe and a part are written only where they are needed.
 // Any thread, no state. Time and memory are linear in the bytes.
 #pragma once
 
@@ -23,8 +23,6 @@ namespace cobnut::search_service {
 
 // A node also replies this to a kind of request that it does not know.
 constexpr char kMalformedMessage[] = "ERR a message of FT._NODE is malformed";
-// A release before 0.6.0 replies this to a message with synonyms, and fails on such an answer.
-constexpr char kOtherVersion[] = "ERR the nodes have different versions of FT._NODE";
 
 using EncodedEntry = std::pair<std::string, std::string>;  // a name, and its CatalogEntry
 
@@ -39,13 +37,13 @@ struct NodeRequest {
     kCompare,
     kMerge,
     kMergeChange,  // a command has just made the entries, so SKIPINITIALSCAN holds
-    // -- 0.4.0 lacks these. All but the last are about an index
+    // -- further queries
     kPeek,  // this and kRetest are kFind with another RowAccess
     kRetest,
     kAggregate,  // A change to the columns of partial frames needs a new kind.
-    kNoteUses,   // counts `selection.in_keys` as used
-    // -- 0.5.0 lacks this
-    kAllowSynonyms,  // fails on a master that could not keep synonyms
+    // -- others
+    kNoteUses,       // counts `selection.in_keys` as used
+    kAllowSynonyms,  // Only a node of 0.7.0 sends it. It needs an answer, but no action.
   };
 
   Kind kind = Kind::kFind;
@@ -60,9 +58,8 @@ struct NodeRequest {
   std::vector<EncodedEntry> entries = {};  // both merges. In a query: see mirrors.h
   search::Recipe recipe = {};  // kAggregate. Its defaults are sent as `selection.options`
 
-  bool is_recent() const { return kind >= Kind::kPeek; }
   bool is_query() const {
-    return kind <= Kind::kListTags || (is_recent() && kind < Kind::kNoteUses);
+    return kind <= Kind::kListTags || (kind >= Kind::kPeek && kind <= Kind::kAggregate);
   }
   bool is_about_index() const { return kind < Kind::kCompare || is_query(); }
   bool writes() const {
@@ -86,7 +83,7 @@ struct NodeAnswer {
   std::optional<search::aggregation::PartialResult> part = {};
 };
 
-// The answer to FT._NODE READ with the argument PROFILE, which 0.5.0 refuses.
+// The answer to FT._NODE READ with the argument PROFILE.
 struct ProfiledAnswer {
   search::Profile profile = {};
   NodeAnswer answer =

@@ -1,14 +1,15 @@
 #include "search_service/cluster/mirrors.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/clock.h"
 #include "base/numbers.h"
 #include "base/text.h"
-#include "search/columns/tables.h"
+#include "executor/mirror/mirror.h"
 #include "search_service/covered_stores.h"
 #include "search_service/search_task.h"
-#include "server_state/mirror.h"
+#include "server_state/stores.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -21,13 +22,14 @@ int64_t local_time_of(int64_t ago_ms) {
 }
 
 bool has_commits_until(const Server& server, const Mirror& mirror, int64_t time_ms) {
-  return mirror.as_of_ms(server.replication.role_epoch.load()) >= time_ms;
+  const uint64_t role_epoch = server.replication.role_epoch.load();
+  return mirror.progress.now().as_of_ms(role_epoch) >= time_ms;
 }
 
 // A pass that is under way may suffice, whereas Store::sync() would wait for the next one. The
 // order outlasts this query, so a later query finds the pass done.
 bool await_pass(SearchTask& task, Store& store, int64_t began_ms, int64_t until_ms) {
-  store.mirror->order_pass(began_ms);
+  store.mirror->progress.order_pass(began_ms);
   while (true) {
     const SignalPointer change = store.next_change();
     if (has_commits_until(task.server, *store.mirror, began_ms)) return true;
@@ -80,7 +82,7 @@ void CarriedSyncs::add_to(NodeRequest& query) const {
 }
 
 void CarriedSyncs::note_delivered() const {
-  for (const auto& [store, began_us] : syncs_) store->mirror->note_sync_delivered(began_us);
+  for (const auto& [store, began_us] : syncs_) store->mirror->syncs.note_delivered(began_us);
 }
 
 void follow_syncs(SearchTask& task, const NodeRequest& query) {
@@ -97,38 +99,21 @@ void follow_syncs(SearchTask& task, const NodeRequest& query) {
   }
 }
 
-// The count tells a master without mirrors from one that says nothing. The field follows the maps.
-void add_mirrors(SearchTask& task, const NodeRequest& query, const search::Definition& definition,
-                 const std::vector<StorePointer>& covered, NodeAnswer& answer) {
-  const search::Field* typed = nullptr;
+// The count is sent too, because a master of 0.7.0 may name a field after the maps.
+void add_mirrors(const std::vector<StorePointer>& covered, NodeAnswer& answer) {
   for (const StorePointer& store : covered) {
-    if (store->mirror == nullptr) continue;
-    answer.entries.emplace_back(store->name, "");
-    if (typed == nullptr) typed = search::first_typed_field(definition, prefix_of_map(store->name));
+    if (store->mirror != nullptr) answer.entries.emplace_back(store->name, "");
   }
   answer.hashes = {answer.entries.size()};
-  if (typed == nullptr) return;
-  answer.entries.emplace_back(typed->name, "");
-  if (query.hashes.empty()) task.fail(ignored_type_error(typed->name, "the node that you asked"));
 }
 
-std::optional<std::vector<std::string>> mirrors_of(const NodeAnswer& answer) {
-  if (answer.hashes.empty()) return std::nullopt;
+std::vector<std::string> mirrors_of(const NodeAnswer& answer) {
+  const uint64_t count = answer.hashes.empty() ? 0 : answer.hashes[0];
   std::vector<std::string> names;
   for (const EncodedEntry& entry : answer.entries) {
-    if (names.size() < answer.hashes[0]) names.push_back(entry.first);
+    if (names.size() < count) names.push_back(entry.first);
   }
   return names;
-}
-
-std::optional<std::string> typed_field_of(const NodeAnswer& answer) {
-  if (answer.hashes.empty() || answer.hashes[0] >= answer.entries.size()) return std::nullopt;
-  return answer.entries[answer.hashes[0]].first;
-}
-
-std::string ignored_type_error(Bytes field, Bytes old_node) {
-  return "ERR the field '" + printable(field, 100) + "' needs the type of its column, which " +
-         std::string(old_node) + " ignores: upgrade it to a version after 0.6.0";
 }
 
 }  // namespace cobnut::search_service

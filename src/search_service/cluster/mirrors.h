@@ -1,25 +1,24 @@
-// What masters tell each other about the mirrors that a query reads (X11 to X14).
+// What masters tell each other about the mirrors that a query reads (X11 to X13).
 //
-// It travels in `entries` and `hashes`, which a query and its answer leave empty otherwise. So a
-// node of 0.6.0 reads these messages, and ignores that part.
+// It travels in `entries` and `hashes`, which a query and its answer leave empty otherwise.
 // Owner: the task. Any error fails the task.
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "search/schema/definition.h"
 #include "search_service/cluster/messages.h"
 #include "server_state/server.h"
+#include "server_state/store.h"
 
 namespace cobnut::search_service {
 
 class SearchTask;
 
-// The `hashes` of a query begin with this, unless its sender runs 0.6.0. The others are slots that
-// an importer is to leave to their owners (slot_claims.h).
+// The `hashes` of a query begin with this, because a master of 0.7.0 expects it. The others are
+// slots that an importer is to leave to their owners (slot_claims.h).
 constexpr uint64_t kKnowsTypes = UINT64_MAX;
 
 // A mirror assumes a MAP.SYNC until it has inherited its age. So a query that comes right after a
@@ -45,14 +44,9 @@ class CarriedSyncs {
 // Does for this node's mirrors what the MAP.SYNCs that the query carries have done for its sender.
 void follow_syncs(SearchTask& task, const NodeRequest& query);
 
-// Names the covered mirrors in the answer, and a field that 0.6.0 would read wrongly from their
-// rows. If there is such a field, and a node of 0.6.0 has sent the query, it fails the task.
-void add_mirrors(SearchTask& task, const NodeRequest& query, const search::Definition& definition,
-                 const std::vector<StorePointer>& covered, NodeAnswer& answer);
-// The names of the maps that add_mirrors() has found. Nothing: the master is too old to tell.
-std::optional<std::vector<std::string>> mirrors_of(const NodeAnswer& answer);
-std::optional<std::string> typed_field_of(const NodeAnswer& answer);
-
-std::string ignored_type_error(Bytes field, Bytes old_node);
+// Names the covered mirrors in the answer.
+void add_mirrors(const std::vector<StorePointer>& covered, NodeAnswer& answer);
+// The names of the maps that add_mirrors() has found.
+std::vector<std::string> mirrors_of(const NodeAnswer& answer);
 
 }  // namespace cobnut::search_service

@@ -4,7 +4,6 @@
 
 #include "base/clock.h"
 #include "base/stable_hash.h"
-#include "search/aggregate/aggregate_plan.h"
 #include "search_service/cluster/mirrors.h"
 #include "search_service/cluster/slot_claims.h"
 #include "search_service/coordinator.h"
@@ -38,18 +37,6 @@ IndexPointer asked_index(SearchTask& task, const IndexSet& index_set, const Node
   }
   task.fail("ERR a master lacks the index or one of its fields: see its log");
   return nullptr;
-}
-
-// The first types of a mirror supersede its index, perhaps while the query waits.
-IndexPointer newest_of(IndexPointer index) {
-  while (index->lifecycle() == LiveIndex::Lifecycle::kSuperseded) index = index->successor();
-  return index;
-}
-
-bool require_replicas_with(SearchTask& task, FeatureSet features) {
-  const Bytes refusal = task.server.features.refusal(features);
-  if (!refusal.empty()) task.fail(std::string(refusal));
-  return refusal.empty();
 }
 
 // Equal digests mean equal synonyms, so no message has to carry them. Returns nothing if the
@@ -121,7 +108,6 @@ void carry_out(SearchTask& task, const NodeRequest& request, const IndexPointer&
       Coordinator(task).remove_documents(index->definition());
       break;
     case NodeRequest::Kind::kAllowSynonyms:
-      require_replicas_with(task, kSynonymsFeature);
       break;
     case NodeRequest::Kind::kCompare:
       compare_entries(task, request, answer);
@@ -152,7 +138,7 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
   if (task.ok() && index != nullptr && request.is_query()) {
     stores = covered_stores(task.server, index->definition());
     gate.pass(stores, QueryGate::NewSlots::kIgnored);  // IndexView waits for those that it counts.
-    add_mirrors(task, request, newest_of(index)->definition(), stores, answer);
+    add_mirrors(stores, answer);
   }
   gate.rely_on_snapshot();
   if (!task.admit()) return answer;
@@ -199,7 +185,6 @@ bool merge_entries(SearchTask& task, const NodeRequest& merge) {
     if (!may_write) return;
     IndexCatalog& catalog = task.indexes.catalog(effects);
     for (const auto& [name, text] : merge.entries) {
-      if (!require_replicas_with(task, features_of_index(text))) break;
       std::optional<CatalogEntry> entry = CatalogEntry::decode(text);
       // A full catalog leaves the entry out. An error would stop the drop that makes room.
       if (entry && (entry->is_tombstone() || entry->argv[0] == name))

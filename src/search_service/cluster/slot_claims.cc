@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "executor/mirror/mirror.h"
 #include "search_service/search_task.h"
 #include "server_state/cluster.h"
-#include "server_state/mirror.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -21,7 +21,7 @@ SlotContent content_of(SearchTask& task, uint32_t slot, const search::Definition
   SlotContent content;
   const auto note = [&](Bytes key, const Entry&) {
     if (!definition.covers(key)) return;
-    const Store* const store = server.stores.of_key(0, key);
+    const Store* const store = server.maps.store_of_key(0, key);
     (store != nullptr && store->mirror != nullptr ? content.has_rows : content.has_other_keys) =
         true;
   };
@@ -56,19 +56,29 @@ SlotClaims::SlotClaims(SearchTask& task, const std::vector<StorePointer>& covere
 
 const search::Slots& SlotClaims::claim(const NodeRequest& request,
                                        const search::Definition* definition, NodeAnswer& answer) {
+  // The view changes before the slots' states do. If it no longer names the target of a migrating
+  // slot, nobody might ask that target. So the slot stays unclaimed, and the coordinator retries.
+  const auto view = state_.cluster->view();
+  search::Slots open_in_view;
+  for (const OpenSlot& open : view->open_slots) open_in_view.set(open.slot);
+  const auto state_of = [&](uint32_t slot) {
+    const SlotState state = state_.slots.state(slot);
+    return state == SlotState::kMigrating && !open_in_view[slot] ? SlotState::kElsewhere : state;
+  };
   for (uint32_t first = 0, end = 0; first < kSlots; first = end) {
-    const SlotState run = state_.slots.state(end++);
+    const SlotState run = state_of(end++);
     if (is_open_slot(run) && !mirrors_.empty()) {
       const bool is_wanted = is_owned(run) || std::ranges::count(request.hashes, first) == 0;
       claim_open_slot(first, is_wanted, *definition, answer);
       continue;
     }
-    while (end < kSlots && state_.slots.state(end) == run) end++;
+    while (end < kSlots && state_of(end) == run) end++;
     if (is_owned(run)) add_range(answer, first, end);
     if (is_owned(run) || run == SlotState::kImporting)
       counted_ |= ~search::Slots() >> (kSlots - (end - first)) << first;
   }
-  add_targets(*state_.cluster->view(), answer);
+  add_targets(*view, answer);
+  add_targets(*state_.cluster->view(), answer);  // a slot may have opened during the loop
   return counted_;
 }
 

@@ -9,11 +9,12 @@
 #include <list>
 #include <vector>
 
+#include "executor/mirror/mirror_slots.h"
 #include "search/keys.h"
 #include "search/schema/definition.h"
 #include "search_service/cluster/messages.h"
-#include "server_state/mirror_slots.h"
 #include "server_state/server.h"
+#include "server_state/store.h"
 
 namespace cobnut::search_service {
 

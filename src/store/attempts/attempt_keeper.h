@@ -1,6 +1,6 @@
-// Makes sure that the writer learns the outcome of each attempt. It records an attempt before the
-// batch is sent, and lets the batch mark its rows in cobnut_writers. If the answer is lost, with
-// the connection or with the master, it asks that table. src/store/WRITES.md has the rules.
+// Finds out whether a batch of writes has committed when the database's reply is lost. Each try to
+// send a batch (an attempt) has an id. The batch's transaction stores that id in the SQL table
+// cobnut_writers, where the writer can look it up later. src/store/WRITES.md has the rules.
 //
 // Owner: the writer's thread.
 #pragma once
@@ -12,33 +12,22 @@
 
 namespace cobnut::store {
 
-class AttemptKeeper {
- public:
-  explicit AttemptKeeper(WriterContext& writer) : writer_(writer) {}
+// ---- Called in each round of the writer's loop
 
-  // -- Once in each round
-  // Looks at the table, adopts the map's rows and settles the attempts whose answers were lost.
-  // REQUIRES: the map's session is open.
-  void advance(MapWriter& map, uint64_t role_epoch);
-  static bool may_send(const MapWriter& map, size_t session);
+// Looks up in the SQL table cobnut_writers whether the map's unanswered batches have committed. It
+// first writes a new owner id into that table, which makes a batch that is still running fail.
+// REQUIRES: the map's database session is open.
+void advance_attempts(WriterContext& writer, MapWriter& map, uint64_t role_epoch);
+bool may_begin_attempt(const MapWriter& map, size_t session);
 
-  // -- For each batch
-  // Returns false if the batch must not be sent. end_attempts() must follow in either case.
-  bool begin_attempts(StepBatch& batch);
-  // REQUIRES: the batch is settled or released.
-  void end_attempts(StepBatch& batch);
-  // The batch has failed because it could not mark its rows.
-  static void note_unmarked(const StepBatch& batch, const std::string& cause);
+// ---- For each batch
 
- private:
-  void look_at_table(MapWriter& map);
-  void adopt_rows(MapWriter& map);
-  static void judge_rows(MapWriter& map, MapAttempts::Finding finding);
-  void settle_attempt(MapWriter& map, size_t session, uint64_t role_epoch);
-  StepBatch steps_of(MapWriter& map, const Attempt& attempt, uint64_t role_epoch);
-
-  WriterContext& writer_;
-  Server& server_ = writer_.server;
-};
+// Logs which writes the batch is about to send to a SQL database. Returns false if the batch must
+// not be sent. The caller must call end_attempts() in either case.
+bool begin_attempts(WriterContext& writer, StepBatch& batch);
+// Records whether the batch has committed. REQUIRES: Settlement::settle() or release() has run.
+void end_attempts(StepBatch& batch);
+// Handles a batch that has failed because the SQL table cobnut_writers did not accept its id.
+void note_unmarked(const StepBatch& batch, const std::string& cause);
 
 }  // namespace cobnut::store

@@ -4,18 +4,22 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "server_state/stores.h"
 
 namespace cobnut::store {
 
-// A master of version 0.6.0 sends batches, and leaves the record of its predecessor as it is. But
-// it has a replication id of its own, and it removes the lineage from stores.conf.
+// Returns true if the record comes from the most recent master. That master was either this node
+// before a restart (same `lineage`), or the node that this one replicated (same replication id). An
+// older record can survive, because a master of version 0.6.0 does not update the record.
 bool AttemptLog::is_of_last_master(const AttemptRecord& record, uint64_t role_epoch) const {
   const std::string followed = server_.stores.promotion_in(role_epoch).history;
   return record.lineage == server_.stores.lineage.load() ||
          (!followed.empty() && record.history == followed);
 }
 
-// A directory that has moved may be an old copy, which only the table would show.
+// Loads the previous master's record of sent writes, and decides whether it is the latest one. A
+// data directory that has moved may be an old backup. Its record is then trusted only if it has a
+// batch id, because the writer can check that id against the SQL table cobnut_writers later.
 void AttemptLog::inherit(uint64_t role_epoch, bool has_all_changes) {
   const Stores& stores = server_.stores;
   std::optional<AttemptRecord> record =
@@ -30,9 +34,9 @@ void AttemptLog::inherit(uint64_t role_epoch, bool has_all_changes) {
   const OutboxUsage& usage = stores.outbox_of(server_.maps.table()->find(context_.store.name));
   if (!is_last && has_all_changes && records_attempts(context_.store) && usage.keys.load() > 0) {
     log::warning("store",
-                 "the writer of '%s' cannot tell which pending writes its predecessor has sent, so "
+                 "the writer of '{}' cannot tell which pending writes its predecessor has sent, so "
                  "it may store some twice",
-                 printable(context_.store.name).c_str());
+                 printable(context_.store.name));
   }
   attempts_.begin_role(std::move(record), is_last, stores.last_number());
   written_.reset();
@@ -44,7 +48,10 @@ std::string AttemptLog::current_text() const {
   const Replication* const replication = server_.replication.replication;
   record.history = replication != nullptr ? replication->stats().id : "";
   record.lineage = server_.stores.lineage.load();
-  // A master without an AOF does not wait for its backups when it stops (O5).
+  // A promoted replica may trust its copy of this record in two cases. (1) Each batch stores its id
+  // in the SQL table cobnut_writers, so the replica can detect a batch that it has missed. (2) This
+  // master sends no batch before its replicas have the record. Case 2 needs an AOF, because a
+  // master without one stops waiting for slow replicas at shutdown (O5).
   record.is_last_on_backups =
       has_table || (server_.aof.on.load() && server_.backups.fails_on_indeterminate.load());
   return record.text();
@@ -58,21 +65,13 @@ bool AttemptLog::write(uint64_t role_epoch, bool is_awaited) {
     may = server_.replication.role_epoch.load() == role_epoch &&
           (!server_.hands_over() ||
            (is_awaited && server_.stores.batches.are_awaited(shard.keyspace.clock_ms())));
-    if (may && !written_) remove_records_of_gone_maps(effects);
+    if (may && !written_) context_.remove_records_of_gone_maps(AttemptRecord::kPrefix, effects);
     if (may && text != server_.replica_set_records.get(name_))
       server_.replica_set_records.set(effects, name_, text);
   };
   if (!context_.with_own_shard(0, write_record) || !may) return false;
   written_ = std::move(text);
   return true;
-}
-
-void AttemptLog::remove_records_of_gone_maps(Effects* effects) {
-  for (const auto& [name, text] : server_.replica_set_records.all(AttemptRecord::kPrefix)) {
-    const MapNumber map =
-        server_.maps.in_force().find(Bytes(name).substr(AttemptRecord::kPrefix.size()));
-    if (server_.stores.of(map) == nullptr) server_.replica_set_records.set(effects, name, {});
-  }
 }
 
 }  // namespace cobnut::store

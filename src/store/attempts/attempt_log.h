@@ -1,5 +1,6 @@
-// Reads and writes the record of one map's attempts (O23). Only a SQL map that writes behind keeps
-// one, since no write-through outlasts its master. Owner: the writer's thread.
+// Logs which writes of a map were sent to the SQL database, so that the next master does not store
+// them twice (O23). Only write-behind maps need this record, because a new master never sends the
+// old master's write-throughs. Owner: the writer's thread.
 #pragma once
 
 #include <cstdint>
@@ -20,26 +21,27 @@ class AttemptLog {
   AttemptLog(StoreContext& context, MapAttempts& attempts)
       : context_(context), server_(context.server), attempts_(attempts) {}
 
-  // Begins a role with the record that this node has, if it can be trusted. `has_all_changes` says
-  // that the node lacks none of its predecessor's acknowledged changes.
+  // Loads the previous master's record of sent writes after a start or promotion. `has_all_changes`
+  // says that this node has every change that the previous master has acknowledged.
   void inherit(uint64_t role_epoch, bool has_all_changes);
-  // Writes the record if it has changed. Returns false if it cannot, because the role has ended or
-  // is being handed over. `is_awaited` says that a batch with a ticket asks (O26).
+  // Logs which writes are being sent, unless the log already says so. Returns false if this node's
+  // role has changed, or a planned failover has paused writes. Set `is_awaited` if such a failover
+  // waits for the current batch to finish. The record is then logged despite the pause (O26).
   bool write(uint64_t role_epoch, bool is_awaited = false);
 
-  // Whether cobnut_writers can be used, as far as the writer knows.
+  // Whether the SQL table cobnut_writers, which holds the ids of committed batches, seems usable.
   bool has_table = false;
 
  private:
   bool is_of_last_master(const AttemptRecord& record, uint64_t role_epoch) const;
   std::string current_text() const;
-  void remove_records_of_gone_maps(Effects* effects);
 
   StoreContext& context_;
   Server& server_;
   MapAttempts& attempts_;
   const std::string name_ = std::string(AttemptRecord::kPrefix) + context_.store.name;
-  std::optional<std::string> written_;  // It is empty until the role's first record.
+  // the record's text as last logged, or nullopt if this master has not logged it yet
+  std::optional<std::string> written_;
 };
 
 }  // namespace cobnut::store

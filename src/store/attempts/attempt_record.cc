@@ -5,6 +5,7 @@
 #include <span>
 
 #include "base/numbers.h"
+#include "base/text.h"
 
 namespace cobnut::store {
 namespace {
@@ -12,21 +13,11 @@ namespace {
 constexpr Bytes kAttemptsFormat = "1", kEmptyWord = "-";
 constexpr size_t kHeadWords = 6, kWordsOfSession = 4;
 
-// An empty text has no parts.
-std::vector<Bytes> parts_between(Bytes text, char separator) {
-  std::vector<Bytes> parts;
-  while (!text.empty()) {
-    parts.push_back(text.substr(0, text.find(separator)));
-    text.remove_prefix(std::min(parts.back().size() + 1, text.size()));
-  }
-  return parts;
-}
-
 std::optional<AttemptRecord::Session> parse_session(std::span<const Bytes> words) {
   AttemptRecord::Session session{.stored_id = std::string(words[0])};
   if (words[1].empty()) return session;
   Attempt& open = session.open.emplace(Attempt{std::string(words[1]), words[2] == "1"});
-  for (const Bytes word : parts_between(words[3], ',')) {
+  for (const Bytes word : split_parts<Bytes>(words[3], ',')) {
     const std::optional<uint64_t> order = parse_uint(word);
     if (!order) return std::nullopt;
     open.orders.push_back(*order);
@@ -60,19 +51,16 @@ std::string AttemptRecord::text() const {
   const Attempt none;
   for (const Session& session : sessions) {
     const Attempt& open = session.open ? *session.open : none;
-    std::string orders;
-    for (const uint64_t order : open.orders)
-      orders.append(orders.empty() ? "" : ",").append(std::to_string(order));
     add(session.stored_id);
     add(open.id);
     add(open.uses_table ? "1" : "0");
-    add(orders);
+    add(join(open.orders, ",", [](uint64_t order) { return std::to_string(order); }));
   }
   return all;
 }
 
 std::optional<AttemptRecord> AttemptRecord::parse(Bytes text) {
-  std::vector<Bytes> words = parts_between(text, ' ');
+  std::vector<Bytes> words = split_parts<Bytes>(text, ' ');
   if (words.size() != kHeadWords + kWriterSessions * kWordsOfSession || words[0] != kAttemptsFormat)
     return std::nullopt;
   std::ranges::replace(words, kEmptyWord, Bytes());

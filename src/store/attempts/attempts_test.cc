@@ -1,6 +1,7 @@
 // What a writer concludes from its record of attempts, and from the rows of cobnut_writers.
 #include <doctest/doctest.h>
 
+#include "server_state/stores.h"
 #include "store/attempts/map_attempts.h"
 #include "store/testing/test_writer.h"
 

@@ -8,8 +8,9 @@
 
 namespace cobnut::store {
 
-// After a restart, the numbers of changes go on from the last one that is left. So a higher order
-// in the record names a step that is gone, and must not be taken for a new one.
+// The old master's record of sent writes may list sequence numbers above `last_number`. A crash or
+// failover has lost those writes, and new writes will reuse their numbers. So the numbers are
+// erased from the record, or the new writes would count as already sent.
 void MapAttempts::begin_role(std::optional<AttemptRecord> inherited, bool is_last,
                              uint64_t last_number) {
   constexpr size_t kTermDigits = 16;
@@ -44,7 +45,8 @@ bool MapAttempts::holds_step(uint64_t order) const {
 // ---- An attempt
 
 void MapAttempts::begin(size_t session, std::vector<uint64_t> orders) {
-  ASSERT(open(session) == nullptr);  // O25: no step is sent again before its outcome is known
+  // The session's previous batch must have a known outcome, or a write could be stored twice (O25).
+  ASSERT(open(session) == nullptr);
   std::ranges::sort(orders);
   record_.sessions[session].open = {attempt_id(term_, ++counter_), owns_rows(), std::move(orders)};
   outcomes_[session] = Outcome::kUnderWay;
@@ -59,7 +61,9 @@ void MapAttempts::set_outcome(size_t session, Outcome outcome) {
   const Attempt& attempt = *open(session);
   if (outcome == Outcome::kUnknown && !attempt.uses_table) outcome = Outcome::kInDoubt;
   outcomes_[session] = outcome;
-  if (outcome == Outcome::kUnknown) disown_rows();  // Only a new adoption ends a late commit.
+  // A batch whose reply is lost may still commit. After disown_rows(), the writer stores a new
+  // owner id in the SQL table cobnut_writers. That fences the batch, which has the old owner id.
+  if (outcome == Outcome::kUnknown) disown_rows();
   if (outcome == Outcome::kInDoubt && !attempt.orders.empty()) note_doubt(attempt.orders.back());
   if (outcome == Outcome::kStored && attempt.uses_table)
     record_.sessions[session].stored_id = attempt.id;
@@ -82,7 +86,7 @@ AttemptMark MapAttempts::mark_of(size_t session) const {
   return {record_.rows_name, std::to_string(session), owner_, own.stored_id, own.open->id};
 }
 
-// ---- The rows
+// ---- The map's rows in the SQL table cobnut_writers
 
 const std::string& MapAttempts::choose_rows(const std::string& name) {
   if (name != record_.rows_name && !has_outcome(Outcome::kUnknown)) {
@@ -120,7 +124,9 @@ MapAttempts::Finding MapAttempts::compare_row(size_t session, const std::string&
                                                                : Finding::kOtherWriter;
 }
 
-// If the table comes back, its row may have the id of an attempt that is in doubt now.
+// Without the SQL table cobnut_writers, nobody can tell whether an unanswered batch has committed.
+// So the id that the table should hold (`stored_id`) is unknown, and is cleared. Otherwise, once
+// the table works again, that batch's id would be mistaken for a write by another server.
 void MapAttempts::note_unusable_table() {
   disown_rows();
   for (size_t session = 0; session < kWriterSessions; session++) {

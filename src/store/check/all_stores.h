@@ -1,4 +1,4 @@
-// The part of --check-config that asks the store of each map, and joins their answers.
+// Checks the backing store (such as a SQL database) of every configured map, for --check-config.
 #pragma once
 
 #include <string>
@@ -10,16 +10,16 @@ namespace cobnut::store {
 
 struct StoresVerdict {
   std::vector<std::string> problems;  // one text for each store that cannot work
-  std::vector<std::string> notes;     // which stores are unavailable, and how large mirrors are
+  std::vector<std::string> notes;     // remarks, such as "unreachable" or a table's memory estimate
   std::vector<std::string> warnings;
-  std::string scripts;  // the SQL that each database lacks, under a comment that names it
+  std::string scripts;  // the setup SQL that each database needs, with a heading for each one
 };
 StoresVerdict check_all_stores(const Options& options);
 
-// For --print-sql.
+// The result of --print-sql.
 struct StoresSetup {
-  std::string scripts;                // as above, with the table cobnut_writers
-  std::vector<std::string> problems;  // the stores that are unreachable, or that no script mends
+  std::string scripts;  // the setup SQL of each database, including CREATE TABLE cobnut_writers
+  std::vector<std::string> problems;  // one text for each store that is down or that SQL cannot fix
 };
 StoresSetup find_stores_setup(const Options& options);
 

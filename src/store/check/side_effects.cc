@@ -8,6 +8,7 @@
 #include "base/mutex.h"
 #include "base/text.h"
 #include "server_state/server.h"
+#include "server_state/stores.h"
 
 namespace cobnut::store {
 namespace {
@@ -29,19 +30,23 @@ std::string bare_table_name(Bytes table) {
   return name;
 }
 
-// A running server reads no catalog for a map that does not write, so its table goes by its name.
+// Returns true if the table of the map `target` may be in `reached`, the tables that a cascading
+// delete changes. A read-only map has no schema data (`catalog`), so only table names are compared.
 bool cascade_reaches(const std::vector<std::string>& reached, const MapAndCatalog& target) {
   const StoreSource& store = target.map.store;
   if (!store.load_sql.empty() || (target.catalog && names_any_table(target.catalog->tables)))
-    return reached.size() > (store.kind == "mysql" ? 1 : 0);  // one name is for other schemas
+    // The target's table is unknown, so any cascade may reach it. With MySQL, `reached` has one
+    // entry even without a cascade: a placeholder for the tables of other schemas.
+    return reached.size() > (store.kind == "mysql" ? 1 : 0);
   return std::ranges::any_of(reached, [&](const std::string& table) {
     return target.catalog ? std::ranges::count(target.catalog->tables, table) > 0
                           : bare_table_name(table) == bare_table_name(store.table);
   });
 }
 
-// Nothing tells which tables a trigger changes. What the catalog does not show counts as a trigger,
-// but not against the writer's own map, or each map with SQL of its own would get a warning.
+// Returns true if a write to the map `writer` may change rows of the map `target`, by a cascade, a
+// trigger or custom SQL. A map with custom SQL, or whose database user cannot list triggers, is
+// assumed not to affect itself. Otherwise every such map would get a warning.
 bool writes_may_change(const MapAndCatalog& writer, const MapAndCatalog& target) {
   const StoreSource& store = writer.map.store;
   if (store.write == StoreWrite::kNone || !writer.catalog || !are_in_one_database(writer, target))
@@ -86,7 +91,7 @@ void log_side_effects(const Server& server) {
   static std::set<std::string> warned;
   const MutexLock lock(mutex);
   for (const auto& [name, warning] : side_effect_warnings(maps)) {
-    if (warned.insert(name).second) log::warning("store", "%s", warning.c_str());
+    if (warned.insert(name).second) log::warning("store", "{}", warning);
   }
 }
 

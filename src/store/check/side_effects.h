@@ -1,5 +1,5 @@
-// Finds the maps whose keys can go stale through the server's own writes. That happens if a cascade
-// or a trigger changes their rows, and they neither follow their store nor have a `ttl`.
+// Finds maps that can serve stale rows after the server's own writes. For example, deleting a
+// customer cascades to its orders, and the map of orders has neither `follow` nor `ttl` to notice.
 #pragma once
 
 #include <map>
@@ -18,13 +18,13 @@ namespace cobnut::store {
 
 struct MapAndCatalog {
   MapDefinition map;
-  std::shared_ptr<const TableCatalog> catalog;  // It is nullptr if it has not been read.
+  std::shared_ptr<const TableCatalog> catalog;  // the table's schema facts, or nullptr if not read
 };
-// Returns a warning for each such map, by the map's name. It has no side effects.
+// Returns a warning for each map whose keys a cascade or trigger can make stale, by the map's name.
 std::map<std::string, std::string> side_effect_warnings(std::span<const MapAndCatalog> maps);
 
-// Logs these warnings for the maps in force, once for each map. Any thread that holds no shard may
-// call it.
+// Logs side_effect_warnings() for the server's current maps, once for each map. Any thread that
+// holds no shard lock may call it.
 void log_side_effects(const Server& server);
 
 }  // namespace cobnut::store

@@ -7,7 +7,6 @@
 #include "base/table_size.h"
 #include "base/text.h"
 #include "resp/request_encoder.h"
-#include "store/child_program.h"
 #include "store/store_program.h"
 #include "store_protocol/column_types.h"
 #include "store_protocol/store_protocol.h"
@@ -15,8 +14,8 @@
 namespace cobnut::store {
 namespace {
 
-// A SQL statement or a schema is kept as it is, because cobnut-store has escaped it. Other lines
-// are made printable.
+// Adds a line of cobnut-store's report to `check`. SQL statements and index schemas are kept as
+// they are, because cobnut-store has escaped them. Other lines are made printable.
 void add_reported_line(Bytes line, StoreCheck& check) {
   using namespace report_tag;
   for (const Bytes tag :
@@ -40,16 +39,14 @@ std::span<const std::string> StoreCheck::all(Bytes tag) const {
 StoreCheck check_store(const MapDefinition& map) {
   using enum StoreCheck::Outcome;
   if (!map.store.socket_path().empty()) {
-    Result<int> link = StoreProgram(map.store, map.name).connect();
-    if (link.ok()) close(*link);
+    const Result<Descriptor> link = StoreProgram(map.store, map.name).connect();
     return link.ok() ? StoreCheck{kGood} : StoreCheck{kUnavailable, printable(link.error())};
   }
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return {kWrong, errno_error("cannot make a pipe").message};
   const Bytes key_prefix = map.store.strips_prefix ? Bytes() : prefix_of_map(map.name);
-  const std::vector<std::string> words =
-      setting_words(map.store, map.store_tuning.timeout_ms, key_prefix);
-  const std::string settings = encode_request(std::vector<Bytes>(words.begin(), words.end()));
+  const std::string settings =
+      encode_request(setting_words(map.store, map.store_tuning.timeout_ms, key_prefix));
   ChildProcess child;
   const Result<Descriptor> input = start_with_settings(
       child, {map.store.kind, "--settings-from-stdin", "--report"}, settings, ends[1]);
@@ -57,7 +54,7 @@ StoreCheck check_store(const MapDefinition& map) {
   StoreCheck check{kGood};
   read_lines(ends[0], [&](const std::string& line) { add_reported_line(line, check); });
   if (!input.ok()) return {kWrong, input.error()};
-  constexpr int kExitWaitMs = 10'000;  // It has closed its stderr, so it is exiting already.
+  constexpr int kExitWaitMs = 10'000;  // The child has closed its stderr, so it is exiting already.
   const std::optional<int> status = child.wait(kExitWaitMs);
   if (!status) return {kWrong, "cannot learn how cobnut-store has ended"};
   if (*status == 0) return check;

@@ -1,4 +1,4 @@
-// Asks the store of one map whether it can work, for --check-config.
+// Tests one map's backing store (such as a SQL database) and its settings, for --check-config.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace cobnut::store {
 struct StoreCheck {
   enum class Outcome : uint8_t { kGood, kUnavailable, kWrong } outcome;
   std::string cause;  // why the outcome is not kGood, in printable characters
-  // The lines that cobnut-store has reported, by their tags (store_protocol/store_protocol.h).
+  // The output lines of `cobnut-store --report`, grouped by their leading tag (see report_tag).
   std::map<Bytes, std::vector<std::string>> report;
 
   std::span<const std::string> all(Bytes tag) const;

@@ -12,7 +12,8 @@
 namespace cobnut::store {
 namespace {
 
-// A container may have a time namespace, which shifts the boot clock.
+// Returns an id of the machine's current boot, or an empty string. The id also covers the offsets
+// of a container's time namespace, because those shift the boot clock.
 std::string read_boot() {
   Result<std::string> id = read_small_file("/proc/sys/kernel/random/boot_id");
   if (!id || id->empty()) return {};
@@ -20,7 +21,8 @@ std::string read_boot() {
   return to_text(rdb::crc64(0, *id + (offsets ? *offsets : "")));
 }
 
-// A time before the boot is negative. The limit keeps each difference of two times in range.
+// Parses a time, which is negative if it lies before the boot. The limit keeps the difference of
+// two times from overflowing.
 std::optional<int64_t> parse_time(Bytes word) {
   constexpr int64_t kTimeMsMax = int64_t{1} << 60;
   const std::optional<int64_t> ms = parse_int(word);
@@ -34,7 +36,8 @@ MachineTime MachineTime::now() {
   return {boot, boot_clock_ms(), wall_clock_ms()};
 }
 
-// Nobody can set the boot clock. But it stands still while a virtual machine is saved.
+// Takes the larger of the two elapsed times, because either clock can show too little. The wall
+// clock can be set back, and the boot clock stands still while a virtual machine is suspended.
 std::optional<int64_t> MachineTime::ms_before(const MachineTime& later) const {
   if (boot.empty() || boot != later.boot || later.boot_ms < boot_ms) return std::nullopt;
   return std::max(later.boot_ms - boot_ms, later.unix_ms - unix_ms);

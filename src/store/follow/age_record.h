@@ -1,5 +1,6 @@
-// The replica set record "mirror:MAP": the time up to which the logged rows have every commit, by
-// the database's clock and by that of the machine that wrote it (F17). Any thread, no state.
+// A mirror is a map that keeps a whole SQL table in memory. Its AgeRecord says: "the rows logged so
+// far include every commit up to time T". The record goes to the AOF and to replicas under the name
+// "mirror:MAP", so that the next master knows how stale the rows are (F17). Any thread may use it.
 #pragma once
 
 #include <cstdint>
@@ -10,25 +11,29 @@
 
 namespace cobnut::store {
 
-// A moment on the clocks of one machine. No restart of the server affects them.
+// A moment, read from a machine's boot clock and wall clock. A server restart resets neither.
 struct MachineTime {
-  std::string boot;  // It differs for each boot of each machine. Empty: it is unknown.
+  // Identifies the machine and its current boot. It is empty if that is unknown.
+  std::string boot;
   int64_t boot_ms = 0, unix_ms = 0;
 
   static MachineTime now();
-  // How long before `later` this was, by the clock that shows more. Nothing: nobody can tell.
+  // Returns the time from this moment to `later`, by whichever of the two clocks shows more.
+  // Returns nullopt if the moments are from different boots, or in the wrong order.
   std::optional<int64_t> ms_before(const MachineTime& later) const;
 };
 
 struct AgeRecord {
-  std::string digest;    // It covers the slots, and the maps with their addresses.
-  int64_t unix_ms = 0;   // by the database's clock
-  std::string database;  // its identity
-  // This serves while the database does not answer. A record may lack it.
+  std::string digest;    // a checksum of the map definitions and of the node's hash slots
+  int64_t unix_ms = 0;   // Memory has every commit up to this time of the database's clock.
+  std::string database;  // identifies the database whose clock gave unix_ms
+  // The same moment as `unix_ms`, by the clocks of the Cobnut machine. A restarted server can thus
+  // compute the record's age while the database is down. It may be empty.
   MachineTime machine = {};
 
   std::string encode() const;
-  static std::optional<AgeRecord> decode(Bytes text);  // nothing: it is empty or malformed
+  // Returns nullopt if the text is empty or malformed.
+  static std::optional<AgeRecord> decode(Bytes text);
 };
 
 }  // namespace cobnut::store

@@ -1,4 +1,5 @@
-// No text may crash the parser of a mirror's age record, and a parsed record survives the log.
+// No text may crash the parser of a mirror's age record, and a parsed record survives being encoded
+// and parsed again.
 #include <optional>
 #include <string>
 

@@ -1,6 +1,6 @@
-// Parses what a store sends on its stream of changes: RESP3 replies, and the pushes of Redis's
-// client tracking. It returns a push key by key, because Redis may put millions of keys into one.
-// It does no I/O.
+// Parses the RESP3 stream on which a backing store reports changed keys, in the format of Redis's
+// CLIENT TRACKING. Keys are returned one at a time, because a single invalidation message may hold
+// millions. The parser does no I/O.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +14,13 @@ struct StreamItem {
   enum class Kind : uint8_t {
     kKey,      // The row of the key in `text` has changed.
     kAllKeys,  // Any row may have changed.
-    kReply,    // This is a reply. It has a text if it is a simple or a verbatim string.
+    kReply,    // A reply to a command. `text` is set only for a simple or verbatim string.
     kError,
     kIncomplete,
     kMalformed,
   };
   Kind kind;
-  Bytes text;  // It points into the input.
+  Bytes text;  // a view into the input of ChangeReader::next()
 };
 
 class ChangeReader {

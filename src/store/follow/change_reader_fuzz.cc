@@ -10,7 +10,7 @@
 using namespace cobnut;
 using namespace cobnut::store;
 
-// Random bytes never make a push: most of them stand for a piece of one.
+// Turns most input bytes into fragments of RESP3 pushes, because random bytes would never form one.
 static std::string pushes_of(Bytes input) {
   constexpr Bytes kPieces[] = {">2\r\n$10\r\ninvalidate\r\n",
                                ">2\r\n",

@@ -31,9 +31,9 @@ uint64_t calls_in(Bytes info, const std::string& command) {
 Status ChangeStream::open(int64_t timeout_ms) {
   ASSERT(!is_open());
   Result<std::string> login = program_.login();
-  Result<int> connected = login.ok() ? program_.connect() : Error{login.error()};
+  Result<Descriptor> connected = login.ok() ? program_.connect() : Error{login.error()};
   RETURN_IF_ERROR(connected);
-  socket_.reset(*connected);
+  socket_ = std::move(*connected);
   timeout_ms = std::max(timeout_ms, kDriverLeastMs);
   begins_by_ms_ = monotonic_clock_ms() + 2 * timeout_ms;
   std::string requests = std::move(*login);
@@ -65,7 +65,7 @@ Status ChangeStream::ping() {
   return send_all((awaits_counts_ ? encode_request(kAskCounts) : "") + encode_request(argv));
 }
 
-// All earlier requests have their replies, so the socket has room.
+// One send() is enough. All earlier requests have been answered, so the socket's buffer has room.
 Status ChangeStream::send_all(Bytes requests) {
   const ssize_t sent = send(socket_.get(), requests.data(), requests.size(), MSG_NOSIGNAL);
   return sent == std::ssize(requests) ? Status(Ok{}) : Error{kStoreHasClosed};
@@ -96,7 +96,7 @@ Status ChangeStream::read(const std::function<void(Bytes key)>& changed, Events*
 Status ChangeStream::take_reply(const StreamItem& reply, Events* events) {
   if (reply.kind == StreamItem::Kind::kMalformed) return Error{kUnexpected};
   const bool is_of_login =
-      std::exchange(awaits_login_, false);  // its error may repeat the password
+      std::exchange(awaits_login_, false);  // The error of AUTH may repeat the password.
   const bool has_counts = std::exchange(awaits_counts_, false);
   if (reply.kind == StreamItem::Kind::kError && !(has_counts && is_unavailable_command(reply.text)))
     return Error{is_of_login ? kPasswordRefused : failure_in(reply.text).cause};
@@ -106,7 +106,8 @@ Status ChangeStream::take_reply(const StreamItem& reply, Events* events) {
   }
   if (has_counts || (greetings_ == 1 && reply.text == "OK")) {
     if (has_counts) take_counts(reply.text, events);
-    // The first counts must be older than the reset with which the stream begins.
+    // If the store is Redis, the handshake also reads its count of SWAPDB calls, as a baseline for
+    // detecting later ones. Earlier calls are harmless, as a new stream invalidates all keys.
     awaits_counts_ = !has_counts && reader_.is_of_redis();
     if (awaits_counts_) return send_all(encode_request(kAskCounts));
     events->has_begun |= std::exchange(greetings_, 0) == 1;
@@ -120,7 +121,9 @@ Status ChangeStream::take_reply(const StreamItem& reply, Events* events) {
   return Ok{};
 }
 
-// CONFIG RESETSTAT may hide a swap. It shows in the count of INFO, which otherwise grows each time.
+// Invalidates all keys if INFO commandstats shows a new SWAPDB call. CONFIG RESETSTAT could hide
+// such a call, so all keys are invalidated after that command too. Each of our polls calls INFO, so
+// the statistics must have been reset if the count of INFO calls has not grown.
 void ChangeStream::take_counts(Bytes info, Events* events) {
   const std::optional<CommandCounts> before = std::exchange(counts_, std::nullopt);
   if (info.find("cmdstat_") != Bytes::npos)

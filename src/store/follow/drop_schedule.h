@@ -1,6 +1,6 @@
-// The keys of a followed map that are to be dropped at a later time, in the order of these times.
-// Until a key is dropped, the map can be no fresher than that key. So if a drop is late, the map is
-// not served (F4).
+// A queue of cached keys that must be removed from memory at given times, because they may be stale
+// by then. A map's staleness is measured from its oldest queued key. So if a removal is late, the
+// map exceeds its max-stale setting, and the server stops serving the map (F4).
 //
 // Each key costs about 60 bytes, or 110 with add_once(), plus its name. Times are monotonic. The
 // class does no I/O and takes no lock.
@@ -22,18 +22,20 @@ class DropSchedule {
   static constexpr int64_t kNone = INT64_MAX;
 
   struct Times {
-    int64_t due_ms;    // when the key is to be dropped
-    int64_t as_of_ms;  // While the key waits, the map is fresh at most as of this time.
+    int64_t due_ms;  // when the key is to be dropped
+    // While this key is queued, its map's staleness is measured from this time, or an earlier one.
+    int64_t as_of_ms;
   };
-  // REQUIRES: neither time is before that of an earlier call. A schedule is filled either by add()
-  // or by add_once(), but not by both.
+  // Queues a key. REQUIRES: due_ms and as_of_ms never decrease from call to call, and add() and
+  // add_once() are not mixed on one schedule.
   void add(Bytes key, Times times);
-  void add_once(Bytes key, Times times);  // A key that is waiting already keeps its times.
+  // Like add(), but does nothing if the key is already queued.
+  void add_once(Bytes key, Times times);
   std::optional<std::string> take_due(int64_t now_ms);
 
   int64_t next_due_ms() const { return drops_.empty() ? kNone : drops_.front().times.due_ms; }
   int64_t as_of_ms() const;
-  // Returns true if a key has found no room. Only a reset of the map can drop that key.
+  // Returns true if the queue was too full for a key. The caller must then drop the map's keys.
   bool has_overflowed() const { return lost_as_of_ms_ != kNone; }
 
  private:
@@ -43,9 +45,10 @@ class DropSchedule {
   };
 
   std::deque<Drop> drops_;
-  std::unordered_set<Bytes, KeyedHash> names_;  // It points to the keys that add_once() has added.
+  std::unordered_set<Bytes, KeyedHash> names_;  // views of the keys that add_once() has added
   size_t name_bytes_ = 0;
-  int64_t lost_as_of_ms_ = kNone;  // the as_of_ms of a key that has found no room
+  // If the queue was too full for a key, the map counts as stale since this time. Otherwise kNone.
+  int64_t lost_as_of_ms_ = kNone;
 };
 
 }  // namespace cobnut::store

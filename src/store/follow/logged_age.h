@@ -1,10 +1,12 @@
-// Logs the age of a mirror behind its rows, and takes it over after a start or a promotion (F17).
+// Writes to the AOF how stale a mirror (a map that keeps a whole table in memory) is: "the rows
+// have every commit up to time T". After a restart or a failover, the new master reads this age
+// record, so that it can answer queries without first reloading the table (F17).
 //
-// No member compares its clock with another member's. A successor has three ways to learn the age:
+// No node compares its clock with another node's. A new master learns the age in one of three ways:
 //
-//   it runs where the record was written, in the same boot  that machine's clocks
-//   it has read the database's clock as a replica           its own monotonic clock since then
-//   otherwise                                               it waits for the database's clock
+//   1. If this machine wrote the record and has not rebooted since, the master uses local clocks.
+//   2. If the master read the database's clock while a replica, it adds the monotonic time since.
+//   3. Otherwise the master waits until it can read the database's clock.
 //
 // Owner: the mirror's thread.
 #pragma once
@@ -13,7 +15,7 @@
 #include <optional>
 #include <string>
 
-#include "server_state/mirror.h"
+#include "executor/mirror/mirror.h"
 #include "store/follow/age_record.h"
 #include "store/store_context.h"
 
@@ -23,21 +25,23 @@ class LoggedAge {
  public:
   LoggedAge(StoreContext& context, StoreLink& link) : context_(context), link_(link) {}
 
-  // Inherits, renews or removes the record, if that is due. It may wait for the database.
+  // Keeps the logged AgeRecord up to date, or deletes it if it is invalid. A new master first reads
+  // the previous master's record. The call may block on a query for the database's clock.
   void tend();
 
  private:
-  // The database's clock showed `unix_ms` at some time between these two monotonic ones.
+  // One query for the database's clock, with the monotonic times of its request and its reply.
   struct Reading {
     DatabaseClock clock;
     int64_t asked_ms = 0, answered_ms = 0;
   };
 
-  // A record that this node has seen as a replica, and the monotonic time that it stands for.
+  // A replica's copy of its master's AgeRecord. `as_of_ms` is record.unix_ms, converted from the
+  // database's clock to this node's monotonic clock.
   struct Dated {
     AgeRecord record;
     int64_t as_of_ms = 0;
-    int64_t offset_ms = 0;  // The database's clock was at most so far ahead of the monotonic one.
+    int64_t offset_ms = 0;  // an upper bound of (database clock - monotonic clock)
   };
 
   std::optional<Reading> read_clock();
@@ -53,16 +57,20 @@ class LoggedAge {
   Server& server_ = context_.server;
   Mirror& mirror_ = *context_.store.mirror;
   StoreLink& link_;
-  uint64_t role_epoch_ = UINT64_MAX;       // In this role there is nothing left to inherit.
-  int64_t logged_ms_ = MirrorAge::kNever;  // The record stands for this monotonic time.
+  // tend() looks for the previous master's AgeRecord once per role epoch, which changes with each
+  // failover. This is the role epoch in which tend() last looked.
+  uint64_t role_epoch_ = UINT64_MAX;
+  int64_t logged_ms_ = MirrorAge::kNever;  // the last AgeRecord's time, on the monotonic clock
   int64_t next_reading_ms_ = 0;
-  uint64_t logged_moves_ = 0;  // The record is void once MirrorSlots::moves() exceeds this.
+  // The count of hash slot moves when the AgeRecord was logged. A later move invalidates it.
+  uint64_t logged_moves_ = 0;
   std::optional<Dated> dated_;
-  int64_t seen_unix_ms_ = -1;  // the time in the last record that it has tried to date
+  int64_t seen_unix_ms_ = -1;  // unix_ms of the last AgeRecord that date_as_replica() has handled
 };
 
-// Removes the record if the mirror has no age. Returns false if it stays, because the role has
-// ended or writes are paused. Any thread that is no loop, and holds no shard.
+// Deletes the logged AgeRecord if the mirror can no longer say how stale its rows are. Returns
+// false if a role change or a write pause prevents that. REQUIRES: the caller is no event loop, and
+// holds no shard lock.
 bool remove_void_age(StoreContext& context, uint64_t role_epoch);
 
 }  // namespace cobnut::store

@@ -9,7 +9,7 @@
 #include "executor/eviction/eviction_round.h"
 #include "executor/stores/outbox_records.h"
 #include "executor/stores/write_basis.h"
-#include "store/child_program.h"
+#include "store/store_program.h"
 
 namespace cobnut::store {
 namespace {
@@ -18,7 +18,8 @@ std::string error_of(const Key& key, const std::string& cause) {
   return "key '" + printable(key.bytes, 100) + "': " + cause;
 }
 
-// A counter that gets another digit, or a stock that is corrected, must not need room.
+// Returns true if the row is at most slightly larger than the old one, as when a counter gets
+// another digit. Such an update is allowed even when memory is full.
 bool is_about_as_large(const StoreRow& row, const std::optional<StoreRow>& old) {
   constexpr size_t kSlackBytes = 16;
   return old && row.bytes() <= old->bytes() + kSlackBytes;
@@ -48,9 +49,10 @@ bool MirrorBatch::run(std::span<const std::string> names) {
   return true;
 }
 
-// During a reset no load may begin (F4).
+// Returns true if this batch may go on. A change of the node's role, a shutdown, or an invalidation
+// of all the map's keys (F4) aborts it.
 bool MirrorBatch::is_current(int64_t now_ms) const {
-  return store_.is_open(role_epoch_, now_ms) && mirror_.resets() == resets_ &&
+  return store_.is_open(role_epoch_, now_ms) && mirror_.progress.resets() == resets_ &&
          server_.replication.role_epoch.load() == role_epoch_ && !context_.stops.load();
 }
 
@@ -61,7 +63,7 @@ bool MirrorBatch::begin_loads(std::span<const Key> keys) {
   const auto begin = [&](Shard& shard, const Key& key) {
     const Keyspace& keyspace = shard.keyspace;
     has_all = has_all && is_current(keyspace.clock_ms());
-    if (!has_all || !mirror_.begin_load(key)) return;
+    if (!has_all || !mirror_.marks_of(key).begin_load(key.bytes)) return;
     FetchPointer& fetch = loads_.emplace_back(Load{key, nullptr}).fetch;
     if (!mirror_.keeps(key) || change_for_miss(shard.outbox, key.bytes, keyspace.now_ms())) return;
     fetch = std::make_shared<Fetch>(key.bytes, keyspace.clock_ms(), role_epoch_);
@@ -78,7 +80,8 @@ bool MirrorBatch::begin_loads(std::span<const Key> keys) {
   return for_each_locked(context_, keys, begin) && has_all;
 }
 
-// A slice runs on a loop, since admission reads the options. Later rows are loaded meanwhile.
+// Inserts the loaded rows into memory, 100 at a time, while later rows are still loading. The
+// inserts are posted to an event loop, because their memory check reads the server's options.
 bool MirrorBatch::apply_loads() {
   constexpr size_t kSliceRows = 100;
   std::span<const Load> left = loads_;
@@ -109,23 +112,29 @@ bool MirrorBatch::apply_loads() {
   return true;
 }
 
-// Puts the rows into memory. Returns false, and does nothing, if writes have to wait now.
+// Inserts loaded rows into memory. Returns false, with nothing done, if writes are paused or the
+// batch is aborted.
 bool MirrorBatch::apply_slice(std::span<const Load> slice, std::span<Shard* const> shards,
                               Effects* effects) {
+  constexpr size_t kCheckEveryBytes = 64 << 10;  // one slice of wide rows can fill the memory
   const Keyspace& first = shards[0]->keyspace;
   const bool awaits_index = server_.pauses.has(PauseReason::kIndexBehind) &&
                             !server_.search->keeps_up_with(slice[0].key.bytes);
   if (!is_current(first.clock_ms()) || !server_.leads(first.clock_ms()) || awaits_index ||
       server_.pauses_writes(first.clock_ms()) || server_.pauses.now().has_any_of(kMemoryPauses))
     return false;
-  is_crowded_ = crowds_out_others();
   const ShardSet held(server_.shards, shards);
   Keys keys(server_.shards, 0, first.now_ms(), &held, effects);
+  size_t checks_at_bytes = 0;
   for (const Load& load : slice) {
+    if (row_bytes >= checks_at_bytes) {
+      is_crowded_ = crowds_out_others();
+      checks_at_bytes = row_bytes + kCheckEveryBytes;
+    }
     if (load.fetch != nullptr) row_bytes += load.fetch->row.bytes();
-    if (mirror_.awaits_load(load.key)) apply(keys, load);
+    if (mirror_.marks_of(load.key).awaits_load(load.key.bytes)) apply(keys, load);
     Shard& shard = server_.shards.of(load.key.position);
-    const bool is_unshared = load.fetch.use_count() == 2;  // only this batch and the shard have it
+    const bool is_unshared = load.fetch.use_count() == 2;  // held only by loads_ and the shard
     if (is_unshared && shard.fetches.find(load.key.bytes) == load.fetch)
       shard.fetches.cancel(load.key.bytes);
     shard.publish_memory();
@@ -133,22 +142,23 @@ bool MirrorBatch::apply_slice(std::span<const Load> slice, std::span<Shard* cons
   return true;
 }
 
-// An outdated answer counts too: it is newer than the report for which it was asked (F11).
+// Stores one loaded row in its key, even if the database has changed the row again during the load.
+// The loaded row still includes the change that triggered this load (F11).
 void MirrorBatch::apply(Keys& keys, const Load& load) {
   const auto& [key, fetch] = load;
   Shard& shard = server_.shards.of(key.position);
   if (!mirror_.keeps(key)) {
-    if (server_.stores.of_key(0, key.bytes) == &store_) drop_row(shard, key);
+    if (server_.maps.store_of_key(0, key.bytes) == &store_) drop_row(shard, key);
     mirror_.left_out.erase(key.bytes);
-    return mirror_.end_load(key);
+    return mirror_.marks_of(key).end_load(key.bytes);
   }
   const auto if_live = [&](const StoreRow& row) {
     return row.makes_key(keys.now_ms()) ? &row : nullptr;
   };
   if (const RowChange* const unsent = change_for_miss(shard.outbox, key.bytes, keys.now_ms())) {
-    // A change that the store lacks is newer than the row (O2).
+    // A client's write has not reached the database yet, so it overrides the loaded row (O2).
     if (keys.peek(key)) {
-      mirror_.end_load(key);
+      mirror_.marks_of(key).end_load(key.bytes);
     } else {
       put(keys, key, if_live(unsent->row));
     }
@@ -184,7 +194,7 @@ void MirrorBatch::put(Keys& keys, const Key& key, const StoreRow* row) {
   const bool is_new = !keys.peek(key);
   if (row == nullptr) remove_unless_equal(server_, store_, key, nullptr);
   if (row == nullptr || (!is_new && equals_row(server_, store_, key, *row)))
-    return mirror_.end_load(key);
+    return mirror_.marks_of(key).end_load(key.bytes);
   if (is_new && is_crowded_)
     return fail(keys, key, MirrorState::kFull,
                 "mirrors and indexes leave a tenth of maxmemory to other keys");
@@ -195,21 +205,24 @@ void MirrorBatch::put(Keys& keys, const Key& key, const StoreRow* row) {
   if (error.empty()) {
     const JoinedRecords joined(is_new ? nullptr : keys.effects());
     remove_unless_equal(server_, store_, key, nullptr);
-    if (keep_row(server_, keys, key, *row, row->expiry_ms)) return mirror_.end_load(key);
-    if (!is_new) mirror_.note_gap();
+    if (keep_row(server_, keys, key, *row, row->expiry_ms))
+      return mirror_.marks_of(key).end_load(key.bytes);
+    if (!is_new) mirror_.progress.note_gap();
     error = err::kOutOfMemory;
   }
   fail(keys, key, error.starts_with("OOM") ? MirrorState::kFull : MirrorState::kFailing, error);
 }
 
-// F15
+// Skips a row whose content cannot be converted to a key, and counts it. If too many rows are
+// skipped already, the load fails instead (F15).
 void MirrorBatch::leave_out(Keys& keys, const Key& key, const std::string& cause) {
   if (!mirror_.left_out.note_refused(key.bytes, cause))
     return fail(keys, key, MirrorState::kFailing, error_of(key, cause));
   put(keys, key, nullptr);
 }
 
-// A table that is too large must not make the server refuse all other writes.
+// Returns true if unevictable memory, such as mirrored tables, has reached 90 % of the memory
+// limit. New rows are then refused, so that one huge table does not block all other writes.
 bool MirrorBatch::crowds_out_others() const {
   const uint64_t most = own_limit(server_) == 0 ? UINT64_MAX : data_limit(server_) / 10 * 9;
   const uint64_t used = server_.budget.used();
@@ -217,7 +230,7 @@ bool MirrorBatch::crowds_out_others() const {
   uint64_t movable = 0;
   for (const Shard* shard : server_.shards) movable += shard->entry_bytes.get();
   for (MapNumber map = 0; map < kMapNumbers; map++) {
-    const Store* const store = server_.stores.of(map);
+    const Store* const store = server_.maps.store_of(map);
     if (store == nullptr || store->mirror == nullptr || server_.maps.in_force()[map].is_tiered)
       continue;
     for (const Shard* shard : server_.shards)
@@ -226,19 +239,20 @@ bool MirrorBatch::crowds_out_others() const {
   return beyond(used, movable) >= most;
 }
 
-// The old row stays for queries, while the age stands still. Near caches must drop it.
+// Records that a key's load has failed, so that it is retried. Queries keep seeing the old row, if
+// there is one, and the map counts as ever staler until a retry succeeds.
 void MirrorBatch::fail(Keys& keys, const Key& key, MirrorState why, Bytes error) {
   if (trouble == MirrorState::kWhole) {
     trouble = why;
-    mirror_.set_trouble(why, std::string(error));
+    mirror_.progress.set_trouble(why, std::string(error));
   }
   failed.emplace_back(key.bytes);
-  const Mirror::Failure failure = mirror_.fail_load(key);
-  if (failure == Mirror::Failure::kRepeated) return;
+  const ShardMarks::Failure failure = mirror_.marks_of(key).fail_load(key.bytes);
+  if (failure == ShardMarks::Failure::kRepeated) return;
   const std::optional<StoreRow> old = copy_of_key(server_, store_, key);
-  if (failure == Mirror::Failure::kFirst && old) return put_back(server_, keys, key, *old);
+  if (failure == ShardMarks::Failure::kFirst && old) return put_back(server_, keys, key, *old);
   remove_unless_equal(server_, store_, key, nullptr);
-  mirror_.note_gap();
+  mirror_.progress.note_gap();
 }
 
 }  // namespace cobnut::store

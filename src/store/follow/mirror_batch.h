@@ -1,14 +1,14 @@
-// Loads some marked keys of a mirror, and makes memory equal to their rows. Its loads are
-// registered in the shards like those of commands. So a client's write cancels them, and a reported
-// change outdates them (O3). Owner: the mirror's thread.
+// Reloads a batch of keys of a mirror (a map that keeps a whole table in memory) from the database.
+// Each load is registered in its shard, like the load for a cache miss, so that a client's
+// concurrent write cancels it (O3). Only the mirror's thread uses this class.
 #pragma once
 
 #include <span>
 #include <string>
 #include <vector>
 
+#include "executor/mirror/mirror.h"
 #include "executor/tier/read_ahead.h"
-#include "server_state/mirror.h"
 #include "store/store_loader.h"
 
 namespace cobnut::store {
@@ -16,8 +16,8 @@ namespace cobnut::store {
 // Returns the keys in the order of their shards, without duplicates.
 std::vector<Key> sorted_keys(std::span<const std::string> names);
 
-// Calls f(Shard&, const Key&) for each of these sorted keys, and locks a shard once for many of
-// them. Returns false if the store is stopping or no longer in force.
+// Calls f(Shard&, const Key&) for each key, with the key's shard locked. The keys must be sorted by
+// shard. Returns false if the map is shutting down, or was removed from the configuration.
 template <typename F>
 bool for_each_locked(StoreContext& context, std::span<const Key> keys, F f) {
   constexpr size_t kSliceKeys = 256;
@@ -40,18 +40,19 @@ class MirrorBatch {
   MirrorBatch(StoreContext& context, StoreLoader& loader, uint64_t role_epoch, uint64_t resets)
       : context_(context), loader_(loader), role_epoch_(role_epoch), resets_(resets) {}
 
-  // Returns true if each key now equals its row, is left out, or is among `failed`. Returns false
-  // if the batch had to stop, for example because the map was reset.
+  // Reloads the keys from the database. Keys whose loads fail are added to `failed`. Returns false
+  // if the batch was aborted, for example because all keys of the map were invalidated.
   bool run(std::span<const std::string> names);
 
-  std::vector<std::string> failed;            // These keys keep their marks and their old rows.
-  MirrorState trouble = MirrorState::kWhole;  // why the first key has failed, if any has
+  // the keys whose loads failed, which the caller must retry
+  std::vector<std::string> failed;
+  MirrorState trouble = MirrorState::kWhole;  // why the first key in `failed` has failed
   size_t row_bytes = 0;                       // the total size of the loaded rows
 
  private:
   struct Load {
     Key key;
-    FetchPointer fetch;  // It is nullptr if the database need not be asked.
+    FetchPointer fetch;  // the database request, or nullptr if this key needs none
   };
 
   bool is_current(int64_t now_ms) const;
@@ -71,9 +72,10 @@ class MirrorBatch {
   Mirror& mirror_ = *store_.mirror;
   const uint64_t role_epoch_, resets_;
   std::vector<Load> loads_;
-  std::vector<Key> cancelled_;  // A write has cancelled their loads, so they are loaded again.
+  std::vector<Key> cancelled_;  // keys to load again, because a client's write cancelled their load
   bool is_last_attempt_ = false, is_crowded_ = false;
-  ReadAhead cold_;  // It reads the values on disk that have to be compared with their rows.
+  // Prefetches the keys' old values from the disk tier, for comparison with the loaded rows.
+  ReadAhead cold_;
 };
 
 }  // namespace cobnut::store

@@ -11,6 +11,7 @@
 #include <string>
 #include <thread>
 
+#include "server_state/stores.h"
 #include "store/testing/test_writer.h"
 
 namespace cobnut::store {
@@ -39,7 +40,7 @@ struct NewMirror : MirrorListeners, testing::Harness {
     database.rows = {{"m:a", "1"}, {"m:b", "2"}, {"m:c", "3"}};
     for (size_t i = 0; i < server.shards.size(); i++)
       with_shard(server, i, [&] { server.shards[i]->keyspace.add_listener(&changed); });
-    mirror->set_has_stream(true);
+    mirror->has_stream.store(true);
     open_gate();
     // The loader's first thread would also ping, and its last one would serve MAP.LOAD.
     REQUIRE(context.loader_threads.start("store-loader", [this] { store_loader.run(1); }).ok());
@@ -92,7 +93,7 @@ struct NewMirror : MirrorListeners, testing::Harness {
     step_until([&] { return loader.phase() == phase; });
   }
   void step_until_whole() {
-    step_until([this] { return mirror->is_whole(); });
+    step_until([this] { return mirror->progress.now().is_whole(); });
   }
 
   // Calls f(Shard&, const Key&) while the key's shard is held.
@@ -142,12 +143,12 @@ TEST_CASE_FIXTURE(NewMirror, "F13: a mirror is whole only when its last page is 
   CHECK(step());
   CHECK(loader.phase() == Phase::kScanning);
   CHECK(in_memory() == TableRows{{"m:a", "1"}, {"m:b", "2"}});
-  CHECK(!mirror->is_whole());
+  CHECK(!mirror->progress.now().is_whole());
 
   CHECK(step());
   CHECK(loader.phase() == Phase::kFilled);
   CHECK(in_memory() == database.rows);
-  CHECK(mirror->is_whole());
+  CHECK(mirror->progress.now().is_whole());
   database.take_log();
   CHECK(!step());
   CHECK(database.take_log().empty());
@@ -156,11 +157,11 @@ TEST_CASE_FIXTURE(NewMirror, "F13: a mirror is whole only when its last page is 
 TEST_CASE_FIXTURE(NewMirror, "F4: a mirror loads nothing while its map is not served") {
   step_until_phase(Phase::kScanning);
   SUBCASE("a reset is under way") { store.freshness.shut(); }
-  SUBCASE("it has no change stream") { mirror->set_has_stream(false); }
+  SUBCASE("it has no change stream") { mirror->has_stream.store(false); }
   CHECK(!step());
   CHECK(database.take_log().empty());
   open_gate();
-  mirror->set_has_stream(true);
+  mirror->has_stream.store(true);
   step_until_whole();
   CHECK(in_memory() == database.rows);
 }
@@ -169,14 +170,14 @@ TEST_CASE_FIXTURE(WholeMirror, "F14: a reset compares and then scans, and touche
   const TableRows before = database.rows;
   database.rows = {{"m:a", "1"}, {"m:b", "changed"}, {"m:d", "new"}};
   store.freshness.shut();
-  mirror->reset();
+  mirror->progress.reset();
   CHECK(!step());
   CHECK(in_memory() == before);
 
   open_gate();
   step_until_phase(Phase::kScanning);
   CHECK(in_memory() == TableRows{{"m:a", "1"}, {"m:b", "changed"}});
-  CHECK(!mirror->is_whole());
+  CHECK(!mirror->progress.now().is_whole());
   step_until_whole();
   CHECK(in_memory() == database.rows);
   CHECK(changed.names == std::set<std::string>{"m:b", "m:c", "m:d"});
@@ -184,8 +185,8 @@ TEST_CASE_FIXTURE(WholeMirror, "F14: a reset compares and then scans, and touche
 
 TEST_CASE_FIXTURE(WholeMirror, "a gap makes a mirror scan again, and load only the absent keys") {
   database.rows["m:d"] = "new";
-  mirror->note_gap();
-  CHECK(!mirror->is_whole());
+  mirror->progress.note_gap();
+  CHECK(!mirror->progress.now().is_whole());
   CHECK(step());
   CHECK(loader.phase() == Phase::kScanning);
   step_until_whole();
@@ -197,8 +198,8 @@ TEST_CASE_FIXTURE(NewMirror, "after a gap or a reset, a scan finds the rows befo
   step_until([this] { return mirror->scanned_rows.load() > 0; });
   REQUIRE(loader.phase() == Phase::kScanning);
   database.rows["m:0"] = "before the cursor";
-  SUBCASE("a gap") { mirror->note_gap(); }
-  SUBCASE("a reset") { mirror->reset(); }
+  SUBCASE("a gap") { mirror->progress.note_gap(); }
+  SUBCASE("a reset") { mirror->progress.reset(); }
   step_until_whole();
   CHECK(mirror->scanned_rows.load() == database.rows.size());
   with_key("m:0", [](Shard& shard, const Key& key) {
@@ -208,53 +209,54 @@ TEST_CASE_FIXTURE(NewMirror, "after a gap or a reset, a scan finds the rows befo
 
 TEST_CASE_FIXTURE(WholeMirror, "F13: a pass counts from its start, although resets keep coming") {
   const uint64_t role_epoch = server.replication.role_epoch.load();
-  const int64_t before_ms = *mirror->as_of_ms(role_epoch);
+  const int64_t before_ms = *mirror->progress.now().as_of_ms(role_epoch);
   while (monotonic_clock_ms() <= before_ms) std::this_thread::yield();
-  mirror->reset();
+  mirror->progress.reset();
   step_until_phase(Phase::kScanning);
   const int64_t scanning_ms = monotonic_clock_ms();
   CHECK(mirror->serves_queries());
-  mirror->reset();
+  mirror->progress.reset();
   step_until_phase(Phase::kFilled);
-  CHECK(!mirror->is_whole());
-  CHECK(mirror->as_of_ms(role_epoch) > before_ms);
-  CHECK(mirror->as_of_ms(role_epoch) <= scanning_ms);
+  CHECK(!mirror->progress.now().is_whole());
+  CHECK(mirror->progress.now().as_of_ms(role_epoch) > before_ms);
+  CHECK(mirror->progress.now().as_of_ms(role_epoch) <= scanning_ms);
 
-  SUBCASE("a gap") { mirror->note_gap(); }
-  SUBCASE("a promise of MAP.SYNC") { mirror->promise(scanning_ms + 1); }
+  SUBCASE("a gap") { mirror->progress.note_gap(); }
+  SUBCASE("a promise of MAP.SYNC") { mirror->progress.promise(scanning_ms + 1); }
   CHECK(!mirror->serves_queries());
 }
 
 TEST_CASE_FIXTURE(WholeMirror, "F13: a failed load keeps the old row, and stops the age") {
   const uint64_t role_epoch = server.replication.role_epoch.load();
-  const std::optional<int64_t> before_ms = mirror->as_of_ms(role_epoch);
+  const std::optional<int64_t> before_ms = mirror->progress.now().as_of_ms(role_epoch);
   database.failing_command = "MGET";
   with_key("m:a", [this](Shard& shard, const Key& key) { report_row(store, shard, key); });
   step_until([this] { return mirror->stats().state == MirrorState::kFailing; });
-  mirror->note_followed(role_epoch, *before_ms + 1000);
+  mirror->progress.note_followed(role_epoch, *before_ms + 1000,
+                                 store.freshness.max_stale_ms.load());
   CHECK(in_memory() == database.rows);
-  CHECK(mirror->as_of_ms(role_epoch) == before_ms);
+  CHECK(mirror->progress.now().as_of_ms(role_epoch) == before_ms);
 }
 
 TEST_CASE_FIXTURE(WholeMirror, "F11: a reported key stays in memory until its row is loaded") {
   database.rows["m:a"] = "changed";
   with_key("m:a", [this](Shard& shard, const Key& key) { report_row(store, shard, key); });
   CHECK(in_memory()["m:a"] == "1");
-  CHECK(mirror->is_whole());
-  CHECK(mirror->settled() < mirror->marked());
+  CHECK(mirror->progress.now().is_whole());
+  CHECK(mirror->progress.now().settled < mirror->progress.now().marked);
 
   CHECK(step());
   CHECK(in_memory() == database.rows);
-  CHECK(mirror->settled() == mirror->marked());
+  CHECK(mirror->progress.now().settled == mirror->progress.now().marked);
   CHECK(settlements == 1);
   CHECK(loader.phase() == Phase::kFilled);
 }
 
 TEST_CASE_FIXTURE(WholeMirror, "F12: a key that leaves memory is loaded again, without a scan") {
   with_key("m:b", [](Shard& shard, const Key& key) { drop_row(shard, key); });
-  CHECK(!mirror->is_whole());
+  CHECK(!mirror->progress.now().is_whole());
   CHECK(step());
-  CHECK(mirror->is_whole());
+  CHECK(mirror->progress.now().is_whole());
   CHECK(in_memory() == database.rows);
   CHECK(database.take_log() == "MGET");
 }
@@ -269,7 +271,7 @@ TEST_CASE_FIXTURE(NewMirror, "F13: a mirror is not whole until its failed querie
   }
   step_until([this] { return mirror->stats().state == MirrorState::kFailing; });
   CHECK(loader.phase() == stuck_in);
-  CHECK(!mirror->is_whole());
+  CHECK(!mirror->progress.now().is_whole());
   database.failing_command.clear();
   step_until_whole();
   CHECK(in_memory() == database.rows);

@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <sys/eventfd.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -14,7 +13,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "server_state/mirror.h"
+#include "executor/mirror/mirror.h"
+#include "server_state/stores.h"
 #include "store/follow/logged_age.h"
 #include "store/takeover.h"
 
@@ -22,14 +22,16 @@ namespace cobnut::store {
 namespace {
 
 constexpr int64_t kOpenEveryMs = 1000;
-constexpr int64_t kFirstStreamMostMs = 5000;  // half of what a request waits at a shut gate
+// A new master waits at most 5 s for its change stream, because waiting requests fail after 10 s.
+constexpr int64_t kFirstStreamMostMs = 5000;
 constexpr int64_t kPingEveryMs = 1000, kPingsPerBound = 4;
 constexpr int64_t kFollowerSleepMs = 50;
-constexpr int64_t kStalledSleepMs = 10;  // the sleep while the follower may not change keys
+// the sleep while keys cannot be dropped, as in a write pause
+constexpr int64_t kStalledSleepMs = 10;
 constexpr size_t kScheduledPerRound = 4096;
 
-// Without a stream, a key is dropped a tenth before max-stale, so that no request has to wait for
-// its drop (F5).
+// Returns how long a key may stay cached while the change stream is down (F5). The margin of 10 %
+// leaves time to drop the key, because requests block if any key outlives max-stale.
 int64_t life_ms(int64_t max_stale_ms) { return max_stale_ms - max_stale_ms / 10; }
 
 }  // namespace
@@ -48,7 +50,8 @@ void PendingDrops::carry_out(StoreContext& context, uint64_t role_epoch) {
   const auto shard_at = [&](size_t at) {
     return context.server.shards.index_of(keys_[at].position);
   };
-  std::ranges::sort(keys_, {}, &Pending::position);  // a shard is a range of positions
+  // Sorting by hash code (position) groups the keys by shard, as each shard owns a range of codes.
+  std::ranges::sort(keys_, {}, &Pending::position);
   while (!keys_.empty()) {
     size_t first = keys_.size() - 1;
     const size_t index = shard_at(first);
@@ -62,7 +65,8 @@ void PendingDrops::carry_out(StoreContext& context, uint64_t role_epoch) {
   clear();
 }
 
-// A map with a longer prefix may own some of the keys.
+// Drops keys_[first..], except keys that belong to a more specific map, such as "user:vip:*" within
+// "user:*".
 void PendingDrops::drop_slice(Store& store, Shard& shard, MapNumber map, size_t first) {
   const Keyspace& keyspace = shard.keyspace;
   const std::span<const Pending> slice = std::span(keys_).subspan(first);
@@ -82,20 +86,16 @@ void PendingDrops::drop_slice(Store& store, Shard& shard, MapNumber map, size_t 
   }
 }
 
-StoreFollower::~StoreFollower() {
-  if (wake_fd_ >= 0) close(wake_fd_);
-}
-
 Status StoreFollower::prepare() {
-  wake_fd_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (wake_fd_ < 0) return Error{std::string("cannot make an eventfd: ") + strerror(errno)};
+  wake_fd_.reset(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  if (!wake_fd_.is_open()) return Error{std::string("cannot make an eventfd: ") + strerror(errno)};
   return Ok{};
 }
 
 // ---- any thread
 
 void StoreFollower::wake() const {
-  if (wake_fd_ >= 0) eventfd_write(wake_fd_, 1);
+  if (wake_fd_.is_open()) eventfd_write(wake_fd_.get(), 1);
 }
 
 SignalPointer StoreFollower::sync() {
@@ -108,7 +108,8 @@ SignalPointer StoreFollower::sync() {
   return synced;
 }
 
-// The clock is read under the mutex, so no key is older than a freshness that was given without it.
+// The clock must be read under mutex_. Otherwise extend_freshness() could run after the clock is
+// read but before the key is in schedule_. It would then declare the map fresher than this key is.
 void StoreFollower::note_arrival(Bytes key) {
   DEBUG_ASSERT(server_.shards.of(key_position(key)).lock.held());
   if (!expires_keys_.load()) return;
@@ -144,14 +145,14 @@ void StoreFollower::run() {
   stream_.close();
 }
 
-// Returns false if the follower may not change keys now. It then leaves the stream unread, so that
-// no reports pile up here.
+// Reads which rows have changed, and drops their keys. Returns false if this node may not drop keys
+// now, as in a write pause. It then reads no more changes, so that they do not pile up in memory.
 bool StoreFollower::round() {
   if (const uint64_t role_epoch = server_.replication.role_epoch.load();
       std::exchange(role_epoch_, role_epoch) != role_epoch) {
     stream_.close();
     context_.has_stream.store(false);
-    if (store_.mirror != nullptr) store_.mirror->set_has_stream(false);
+    if (store_.mirror != nullptr) store_.mirror->has_stream.store(false);
     shown_as_of_ms_.store(kNone);
     next_open_ms_ = 0;
     first_stream_by_ms_ = kNone;
@@ -167,7 +168,9 @@ bool StoreFollower::round() {
   if (leads && reset_cause_.empty() && drop_keys()) extend_freshness();
   look_for_reset();
   if (!reset_cause_.empty() && !try_reset(leads)) {
-    if (!stream_.has_begun()) stream_.close();  // it would begin unseen, and never be ended
+    // All keys must be invalidated, but that is not possible now. The stream is not read until
+    // then, so a handshake could not time out. An unfinished handshake is therefore aborted.
+    if (!stream_.has_begun()) stream_.close();
     return false;
   }
   if (!leads || !drops_.empty()) return false;
@@ -176,7 +179,8 @@ bool StoreFollower::round() {
 }
 
 bool StoreFollower::awaits_mirror() const {
-  return store_.mirror != nullptr && store_.mirror->has_stream() && store_.mirror->is_busy();
+  return store_.mirror != nullptr && store_.mirror->has_stream.load() &&
+         store_.mirror->progress.now().is_busy();
 }
 
 void StoreFollower::sleep(bool is_stalled) {
@@ -188,17 +192,17 @@ void StoreFollower::sleep(bool is_stalled) {
     until_ms = std::min({until_ms, store_.freshness.until_ms(), schedule_.next_due_ms()});
   }
   pollfd wanted[] = {
-      {.fd = wake_fd_, .events = POLLIN},
+      {.fd = wake_fd_.get(), .events = POLLIN},
       {.fd = is_stalled || awaits_mirror() ? -1 : stream_.socket(), .events = POLLIN}};
   poll(wanted, std::size(wanted), static_cast<int>(std::max<int64_t>(until_ms - now_ms, 0)));
-  if (eventfd_t wakeups = 0; wanted[0].revents != 0) eventfd_read(wake_fd_, &wakeups);
+  if (eventfd_t wakeups = 0; wanted[0].revents != 0) eventfd_read(wake_fd_.get(), &wakeups);
 }
 
 // ---- the stream
 
-// A stream begins with a reset, which would discard all that clients have loaded before it. So a
-// role's own reset waits until its first stream has begun or failed (F3). A mirror keeps its keys
-// in a reset, and may have an age to serve at once.
+// Returns true while a new master waits for its change stream to open. Becoming master and opening
+// a stream each invalidate all keys, so waiting merges two invalidations into one (F3). A mirror
+// does not wait, because an invalidation leaves its keys in memory.
 bool StoreFollower::awaits_first_stream() {
   const int64_t now_ms = monotonic_clock_ms();
   if (first_stream_by_ms_ == kNone)
@@ -220,7 +224,8 @@ void StoreFollower::tend_stream() {
     end_stream(opened.error());
 }
 
-// Those who have waited for the PONG of a stream that has ended wait for this one.
+// Sends a PING if one is due or a MAP.SYNC call waits. The store answers a PING only after it has
+// reported all earlier commits, so the PONG tells how up to date the map is.
 void StoreFollower::send_ping(int64_t now_ms) {
   ASSERT(!has_pong_);
   std::erase_if(syncs_, [](const SignalPointer& synced) { return synced.use_count() == 1; });
@@ -229,7 +234,8 @@ void StoreFollower::send_ping(int64_t now_ms) {
   lock.unlock();
   if (syncs_.empty() && now_ms < next_ping_ms_) return;
   pinged_ms_ = now_ms;
-  // All maps ping at the same times, so those of one database share a marker.
+  // The time is rounded so that all maps ping together. cobnut-store can then answer all their
+  // PINGs with one check of the database.
   const int64_t every_ms = std::min(kPingEveryMs, max_stale_ms_ / kPingsPerBound);
   next_ping_ms_ = now_ms - now_ms % every_ms + every_ms;
   if (Status sent = stream_.ping(); !sent.ok()) end_stream(sent.error());
@@ -242,8 +248,8 @@ void StoreFollower::read_stream() {
   const Status read = stream_.read([&](Bytes key) { note_change(key, now_ms); }, &events);
   has_pong_ |= events.has_pong;
   if (events.has_begun) {
-    log::info("store", "map '%s' follows its store", printable(store_.name).c_str());
-    // The changes between two streams are unknown (F3).
+    log::info("store", "map '{}' follows its store", printable(store_.name));
+    // Changes from before this stream began were not reported, so all keys are invalidated (F3).
     want_reset("a new stream has begun");
     confirmed_ms_ = next_ping_ms_ = now_ms;
   }
@@ -259,12 +265,12 @@ void StoreFollower::note_change(Bytes row_key, int64_t now_ms) {
   drops_.add(key);
   if (store_.source.loads() || expires_keys_.load()) return;
   const MutexLock lock(mutex_);
-  // The application may still set a value that it has read before this change. So the key is
-  // dropped a second time (F9).
+  // A client may have read the row before this change, and SET the old value after the drop. So the
+  // key is dropped again after max-stale (F9).
   schedule_.add(key, {now_ms + max_stale_ms_, confirmed_ms_ + max_stale_ms_});
 }
 
-// The keys stay until max-stale has passed, or a new stream begins.
+// Closes the change stream. Keys stay in memory until max-stale has passed or a new stream begins.
 void StoreFollower::end_stream(const std::string& cause) {
   const bool had_begun = stream_.has_begun();
   stream_.close();
@@ -273,13 +279,13 @@ void StoreFollower::end_stream(const std::string& cause) {
   const bool is_news = std::exchange(stream_error_, cause) != cause || had_begun;
   lock.unlock();
   if (!is_news || context_.stops.load()) return;
-  log::warning("store", "map '%s' does not follow its store, so keys last at most max-stale: %s",
-               printable(store_.name).c_str(), cause.c_str());
+  log::warning("store", "map '{}' does not follow its store, so keys last at most max-stale: {}",
+               printable(store_.name), cause);
 }
 
 // ---- drops
 
-// Drops the reported and the scheduled keys. Returns false if some have to wait.
+// Drops the keys whose rows have changed, or whose time is up. Returns false if some have to wait.
 bool StoreFollower::drop_keys() {
   const int64_t now_ms = monotonic_clock_ms();
   const size_t keys_max = drops_.size() + kScheduledPerRound;
@@ -291,20 +297,21 @@ bool StoreFollower::drop_keys() {
   }
   for (const std::string& key : std::exchange(outdated_, {})) drops_.add(key);
   lock.unlock();
-  const bool marks = store_.mirror != nullptr && store_.mirror->has_stream() && !drops_.empty();
+  const bool marks =
+      store_.mirror != nullptr && store_.mirror->has_stream.load() && !drops_.empty();
   drops_.carry_out(context_, role_epoch_);
   if (marks) {
     if (reloads_.empty() || reloads_.back().as_of_ms != confirmed_ms_ ||
         !reloads_.back().syncs.empty())
       reloads_.push_back({.as_of_ms = confirmed_ms_});
-    reloads_.back().marked = store_.mirror->marked();
+    reloads_.back().marked = store_.mirror->progress.now().marked;
     context_.mirror_thread.wake();
   }
   return drops_.empty();
 }
 
-// Lets the map be served until max-stale after the last time up to which memory has all commits
-// (F4).
+// Computes the time up to which memory reflects all commits of the store. The map may then be
+// served until max-stale after that time (F4).
 void StoreFollower::extend_freshness() {
   ASSERT(drops_.empty() && reset_cause_.empty());
   if (has_pong_) confirmed_ms_ = std::max(confirmed_ms_, pinged_ms_);
@@ -320,35 +327,42 @@ void StoreFollower::extend_freshness() {
   has_warned_ = false;
   store_.freshness.extend(role_epoch_, std::min(of_keys_ms, repeated_reset_ms_));
   if (store_.mirror != nullptr) {
-    store_.mirror->note_followed(role_epoch_, of_keys_ms);
+    store_.mirror->slots.confirm(of_keys_ms);
+    store_.mirror->progress.note_followed(role_epoch_, of_keys_ms,
+                                          store_.freshness.max_stale_ms.load());
     finish_mirror_syncs(std::exchange(done, {}));
   }
   store_.note_change();
   for (const SignalPointer& synced : done) synced->fire();
 }
 
-// If following cannot keep a mirror right, its known keys are only as fresh as the last pass (F18).
+// Some maps stay fresh only by re-reading their whole table (F18). For those, returns the start of
+// the last complete read or the last invalidation of all keys, whichever is later. Returns kNone
+// for any other map.
 int64_t StoreFollower::compared_ms() const {
-  if (store_.mirror == nullptr || !store_.mirror->has_stream()) return kNone;
-  const MirrorAge age = store_.mirror->age();
+  if (store_.mirror == nullptr || !store_.mirror->has_stream.load()) return kNone;
+  const MirrorAge age = store_.mirror->progress.now().age;
   const bool is_followed = age.method != MirrorMethod::kUnknown && !age.needs_passes(max_stale_ms_);
   return is_followed ? kNone : std::max(reset_ms_, age.pass_began_ms);
 }
 
-// A MAP.SYNC may wait for a pass (F18). Otherwise it returns, and the queries wait until the mirror
-// is that young. A successor would not know that, so it must inherit no older age (F17).
+// Answers the MAP.SYNC calls of a mirror (a map that keeps a whole table). If the mirror is updated
+// only by re-reading its table, a call waits for a new read (F18). Otherwise the call returns now,
+// even if rows are missing, and promise() blocks queries until those rows are loaded. A new master
+// would not know of that block. So remove_void_age() first deletes the replicated record that would
+// let a new master serve queries at once (F17).
 void StoreFollower::finish_mirror_syncs(std::vector<SignalPointer> settled) {
   Mirror& mirror = *store_.mirror;
   for (SignalPointer& synced : settled) mirror_syncs_.push_back({std::move(synced), pinged_ms_});
-  const MirrorAge age = mirror.age();
+  const MirrorAge age = mirror.progress.now().age;
   std::erase_if(mirror_syncs_, [&](const MirrorSync& sync) {
     if (sync.synced.use_count() == 1) return true;
     const bool needs_passes = age.needs_passes(max_stale_ms_);
     if (needs_passes && age.pass_began_ms <= sync.as_of_ms) {
-      mirror.order_pass(sync.as_of_ms);
+      mirror.progress.order_pass(sync.as_of_ms);
       return false;
     }
-    if (!needs_passes && !mirror.is_whole()) mirror.promise(sync.as_of_ms);
+    if (!needs_passes && !mirror.progress.now().is_whole()) mirror.progress.promise(sync.as_of_ms);
     if (!remove_void_age(context_, role_epoch_)) return false;
     sync.synced->fire();
     return true;
@@ -356,14 +370,16 @@ void StoreFollower::finish_mirror_syncs(std::vector<SignalPointer> settled) {
   if (!mirror_syncs_.empty()) context_.mirror_thread.wake();
 }
 
-// In a mirror, a PONG counts when the loads of the reports before it are done (F11).
+// Returns the MAP.SYNC calls that can be answered. MAP.SYNC makes this thread PING the store, which
+// replies after it has reported all earlier commits. If the map reloads changed keys instead of
+// dropping them, a call also waits for those reloads (F11).
 std::vector<SignalPointer> StoreFollower::take_finished_syncs() {
   std::vector<SignalPointer> done;
   if (std::exchange(has_pong_, false)) {
     std::ranges::move(std::exchange(syncs_, {}),
                       std::back_inserter(reloads_.empty() ? done : reloads_.back().syncs));
   }
-  while (!reloads_.empty() && reloads_.front().marked <= store_.mirror->settled()) {
+  while (!reloads_.empty() && reloads_.front().marked <= store_.mirror->progress.now().settled) {
     std::ranges::move(reloads_.front().syncs, std::back_inserter(done));
     reloads_.pop_front();
   }
@@ -396,20 +412,18 @@ void StoreFollower::want_reset(Bytes cause, bool is_repeated) {
   repeats_reset_ |= is_repeated;
 }
 
-// A node that no longer leads only warns its clients. Returns true if the whole reset is done.
+// Invalidates all keys of the map, and returns true on success. If this node is not the serving
+// master (`leads`), it only invalidates client-side caches and WATCHes, and returns false.
 bool StoreFollower::try_reset(bool leads) {
   const bool may_have_clients = leads || resets_.get() > 0;
-  if (!may_have_clients || !warn_clients()) return false;
-  return leads && reset();
-}
-
-// The warning changes no key, so it need not wait while writes are paused.
-bool StoreFollower::warn_clients() {
+  if (!may_have_clients) return false;
+  // Invalidating client-side caches and WATCHes changes no key, so it runs even if writes pause.
   if (!has_warned_) has_warned_ = warn_clients_of_map(context_);
-  return has_warned_;
+  return has_warned_ && leads && reset();
 }
 
-// Treats the keys with an outbox entry as reported (F10). Returns false if it could not finish.
+// Invalidates the keys whose writes have not reached the database yet. The writes stay queued. The
+// next read reloads the row and applies them on top (F10). Returns false if it could not finish.
 bool StoreFollower::drop_written_keys() {
   if (!store_.writes()) return true;
   PendingDrops written;
@@ -430,21 +444,26 @@ bool StoreFollower::drop_written_keys() {
   return written.empty();
 }
 
-// Returns false if it could not finish, because the role has ended or writes are paused.
+// Invalidates all keys of the map that are in memory. Returns false if it could not finish, because
+// the node's role has changed or writes are paused.
 bool StoreFollower::reset() {
   const bool has_stream = stream_.has_begun();
   if (store_.mirror != nullptr) {
-    // A mirror keeps its keys, and compares them (F14). No read waits for their reports any more.
-    store_.mirror->reset();
-    store_.mirror->set_has_stream(has_stream);
+    // A mirror keeps its keys in memory, and reloads them all (F14). That covers the reloads of
+    // single keys that are queued, so nothing waits for those any longer.
+    store_.mirror->progress.reset();
+    store_.mirror->has_stream.store(has_stream);
     for (Reloads& reloads : reloads_) reloads.marked = 0;
   } else if (!drop_all_rows(context_, role_epoch_)) {
     return false;
   }
   if (!drop_written_keys()) return false;
-  // A reset that will be repeated replaces all second drops (F9). The repetition itself does not.
+  // A client may SET an old value just after a key was dropped. So each drop, and each invalidation
+  // of all keys, is repeated after max-stale (F9). schedule_ holds the repeats for single keys. A
+  // first invalidation (`is_first`) clears schedule_, because its own repeat covers all keys. The
+  // repeated invalidation has no further repeat, so it must keep schedule_.
   const bool is_first = std::exchange(repeats_reset_, false) || !has_stream;
-  DropSchedule old;  // it is freed outside of the mutex
+  DropSchedule old;  // The old schedule is freed after the mutex is unlocked.
   MutexLock lock(mutex_);
   if (is_first) std::swap(old, schedule_);
   last_reset_ = std::exchange(reset_cause_, {});

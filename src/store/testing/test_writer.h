@@ -21,6 +21,7 @@
 #include "executor/testing/test_stores.h"
 #include "persist/testing/test_log.h"
 #include "resp/request_encoder.h"
+#include "server_state/stores.h"
 #include "store/store_writer.h"
 
 namespace cobnut::store {
@@ -214,7 +215,11 @@ struct Started : testing::Harness {
   explicit Started(StoreWrite write = StoreWrite::kBehind,
                    const char* columns = testing::kStringColumns, Bytes last_run = {})
       : store(testing::add_store(server, write, columns)),
-        tenure(tenure_in(files.directory, server, last_run)) {}
+        tenure(tenure_in(files.directory, server, last_run)) {
+    // Other keys overtake a write that takes a quarter of this time. Write-through keeps the
+    // default, because it waits for half of it after a refusal.
+    if (write == StoreWrite::kBehind) store.tuning.timeout_ms.store(20'000);
+  }
 
   // Calls f(Shard&, const Key&), while the shard is held. Any thread.
   template <typename F>

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server_state/stores.h"
+
 namespace cobnut::store {
 
 StepBatch BatchBuilder::build(std::vector<ChangeQueue::Item> items, uint64_t role_epoch) {
@@ -33,7 +35,7 @@ StepBatch BatchBuilder::build(std::vector<ChangeQueue::Item> items, uint64_t rol
   return batch;
 }
 
-// Sets `sent.change` if the step can be sent now.
+// Includes the write in the batch, by setting `sent.change`, if the write can be sent now.
 void BatchBuilder::take_step(SentStep& sent, Shard& shard, StepBatch& batch) {
   const ChangeQueue::Item& item = sent.item;
   const Outbox::Placed* const placed = sent.find_in(shard);
@@ -42,7 +44,8 @@ void BatchBuilder::take_step(SentStep& sent, Shard& shard, StepBatch& batch) {
     return;
   }
   const auto& [key, entry] = *placed->named;
-  // An entry that is set aside may still be retried, but never if its row may be newer (O9).
+  // A non-empty `set_aside` means that the write is dead-lettered. Such a write is sent only if it
+  // is still being retried (`is_parked`), and cannot overwrite a newer row in the database (O9).
   const ChangeQueue::Trouble* const trouble = queue_.find_trouble(item.unit);
   const bool is_retried = trouble != nullptr && trouble->is_parked && !entry.is_outdated();
   if (!entry.set_aside.empty() && !is_retried) {
@@ -61,14 +64,15 @@ void BatchBuilder::take_step(SentStep& sent, Shard& shard, StepBatch& batch) {
   batch.needs.raise(AwaitedPositions::both(writer_.settled_position), awaits);
 }
 
-// Since the scan, the key may have got another store, or its slot may have left this node (O5).
+// Returns false if the key's map now uses a different database, or the key's slot has moved to
+// another node. A master sends writes only for slots that it serves (O5).
 bool BatchBuilder::is_ours_to_send(const SentStep& sent, const OutboxEntry& entry) const {
-  if (server_.stores.of(entry.map) != &sent.map->store) return false;
+  if (server_.maps.store_of(entry.map) != &sent.map->store) return false;
   return !server_.cluster.shows_slots() ||
          server_.cluster.slots.state(slot_of(entry.position)) != SlotState::kElsewhere;
 }
 
-// Returns true if the step has to wait for a later batch. The queue then knows for how long.
+// Returns true if the write has to wait for a later batch, and tells the queue for how long.
 bool BatchBuilder::postpone_step(const ChangeQueue::Item& item, const Outbox::Placed& placed,
                                  const StepBatch& batch, int64_t now_ms) {
   const OutboxStep& step = *placed.step;
@@ -78,7 +82,7 @@ bool BatchBuilder::postpone_step(const ChangeQueue::Item& item, const Outbox::Pl
     queue_.trouble_of(item.unit).retry_state.retry_ms = now_ms + kWriterSleepMs;
     return true;
   }
-  // A DEL that has merged into the step since the scan waits for its own write-delay.
+  // A DEL may have turned the queued write into a delete. The write-delay then restarts at the DEL.
   const bool has_new_delete = step.is_delete() && step.deleted_ms != item.deleted_ms;
   if (has_new_delete && now_ms < step.deleted_ms + queue_.maps[item.map].delete_delay_ms) {
     ChangeQueue::Item& queued = *queue_.find(item.id);
@@ -89,7 +93,7 @@ bool BatchBuilder::postpone_step(const ChangeQueue::Item& item, const Outbox::Pl
   return false;
 }
 
-// Returns true if a step that was taken has to wait for one that was postponed (O15).
+// Returns true if a write in the batch depends on an earlier one that was postponed (O15).
 bool BatchBuilder::overtakes_postponed_step(const StepBatch& batch) const {
   std::vector<const ChangeQueue::Item*> postponed;
   for (const SentStep& sent : batch.steps) {

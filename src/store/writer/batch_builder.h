@@ -1,6 +1,6 @@
-// Turns the steps that the scheduler has chosen into a batch. The queue only names steps, so the
-// builder looks each one up in its outbox, takes its change, and marks it as under way. No further
-// change merges into the step from then on (O4). Owner: the writer's thread.
+// Builds a batch from the writes that the scheduler has chosen. It copies each write's data from
+// its shard's outbox (the pending writes), and marks the write as being sent. A later change of the
+// key then becomes a separate write (O4). Owner: the writer's thread.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +15,8 @@ class BatchBuilder {
  public:
   explicit BatchBuilder(WriterContext& writer) : writer_(writer) {}
 
-  // Returns a batch without steps if nothing can be sent after all. If the items are a unit that is
-  // doomed, it gives that unit up instead. REQUIRES: there is at least one item.
+  // Returns an empty batch if no write in `items` can be sent now. Writes that have failed for good
+  // are dead-lettered, or their clients get an error. REQUIRES: `items` is not empty.
   StepBatch build(std::vector<ChangeQueue::Item> items, uint64_t role_epoch);
 
  private:

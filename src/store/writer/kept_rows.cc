@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "server_state/stores.h"
 
 namespace cobnut::store {
 namespace {
@@ -85,9 +86,13 @@ bool KeptRows::add_to(StepBatch& batch) {
   return true;
 }
 
-// A foreign key cascades with the rights of the table's owner. So a delete that has one is refused
-// if its login cannot check the rows. A trigger usually has the rights of the login. A map without
-// a catalog may be of another database, so there only a denied table counts.
+// Lists the rows that the batch's deletes must not destroy in `other`, a map of another writer
+// thread. If this connection's database user cannot read those rows, it cannot protect them. Then:
+// - If a foreign key leads to the rows, the batch is refused. A cascade runs with the table owner's
+//   rights, so it could still delete them.
+// - If only a trigger leads to them, the batch is sent. A trigger usually has this user's rights.
+// - If the schema of `other` is not known yet, its table may be in another database. The batch is
+//   refused only if the read has failed with "permission denied".
 bool KeptRows::add_foreign(StepBatch& batch, MapWriter& host, const StorePointer& other,
                            const Threat& threat) {
   Guest& guest = guest_of(other, host);
@@ -127,7 +132,8 @@ KeptRows::Guest& KeptRows::guest_of(const StorePointer& other, const MapWriter& 
   return *guest;
 }
 
-// Defines the guest on its connection. Another login may find another table under the same name.
+// Sets `guest.unreadable` if this connection cannot read the table of another writer thread's map.
+// That includes the case that this login finds a different table under the same name.
 void KeptRows::check(Guest& guest) {
   const StoreConnection& connection = writer_.connections.current();
   const int64_t now_ms = monotonic_clock_ms();
@@ -142,8 +148,10 @@ void KeptRows::check(Guest& guest) {
   guest.checked_ms = now_ms;
 }
 
-// An earlier step counts even if it is not held. RETRY has just revived it, and the queue of its
-// writer may not have it yet. But this writer's own steps that are under way go first.
+// Returns true if the key has a pending write whose row the batch's deletes must not destroy. That
+// holds for a write that was refused or dead-lettered. It also holds for a write that is older than
+// the batch's last delete but still unsent, as after MAP.STORE RETRY. An older write that this
+// thread is already sending is safe, because it reaches the database before the delete.
 bool KeptRows::is_threatened(const OutboxEntry& entry, const Threat& threat) const {
   const bool is_own = writer_.maps[threat.map] != nullptr;
   return entry.map == threat.map && std::ranges::any_of(entry.steps, [&](const OutboxStep& step) {

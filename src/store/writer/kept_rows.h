@@ -1,7 +1,9 @@
-// A delete may overtake a write that is held: refused by the store, or outdated. Its batch then
-// names the rows of such writes, so that the store refuses a cascade that would destroy one (O15).
-// That also holds for other writers' maps (O27). The batch's own session has to read their tables,
-// so it defines each of them as a guest, with its own login.
+// Protects rows from cascading deletes (O15). Suppose that the database refuses a write that moves
+// an order to another customer, and the old customer is then deleted. The cascade would destroy the
+// order. So the batch lists the order's row, and the delete fails if that row disappears.
+//
+// The protected row may belong to a map of another writer thread (O27). This writer then reads that
+// map's table through its own connection and login. Such a map is called a guest.
 //
 // Owner: the writer's thread.
 #pragma once
@@ -20,8 +22,8 @@ class KeptRows {
  public:
   explicit KeptRows(WriterContext& writer) : writer_(writer) {}
 
-  // Fills in the batch's kept rows, or its refusal. Returns false if the batch must wait, because
-  // its session has ended.
+  // Lists in the batch the rows that its cascading deletes must not destroy. If those rows cannot
+  // be read, it may mark the batch as refused. Returns false if the database connection is lost.
   bool add_to(StepBatch& batch);
 
  private:
@@ -32,16 +34,19 @@ class KeptRows {
     StoreProgram program;
     StoreLink link;
     MaybeStoreFailure unreadable;  // why the session cannot read the table
-    uint64_t checked_on = 0;       // the StoreConnection::number() of the last check
+    uint64_t checked_on = 0;       // the number of the connection that last checked the table
     int64_t checked_ms = 0;
   };
 
-  // How the deletes of a batch may harm the writes of one map.
+  // Describes how the deletes of a batch may cascade to rows that `map` has yet to write.
   struct Threat {
     MapNumber map;
-    uint64_t last_delete = 0;  // the order of the last one that can reach it; 0: none can
+    // the sequence number of the batch's last delete that may cascade to the map, or 0 if none may
+    uint64_t last_delete = 0;
     bool has_foreign_key = false;
-    bool overtakes_all = false;  // Its store is unreachable, so they wait for none of its writes.
+    // Whether the deletes skip waiting for the map's pending writes, because the map cannot reach
+    // its database. The rows of all older pending writes then need protection.
+    bool overtakes_all = false;
   };
 
   bool add_foreign(StepBatch& batch, MapWriter& host, const StorePointer& other,
@@ -53,9 +58,10 @@ class KeptRows {
 
   WriterContext& writer_;
   Server& server_ = writer_.server;
-  // They go by their connection and the name of their map.
+  // The maps of other writer threads that this writer reads, by connection and map name.
   std::map<std::pair<const StoreConnection*, std::string>, std::unique_ptr<Guest>> guests_;
-  uint64_t last_guest_id_ = uint64_t{1} << 32;  // The writer's own maps count from 1.
+  // Ids for the maps in `guests_`. They start high to avoid this writer's own ids (1, 2, ...).
+  uint64_t last_guest_id_ = uint64_t{1} << 32;
 };
 
 }  // namespace cobnut::store

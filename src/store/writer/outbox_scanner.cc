@@ -4,6 +4,8 @@
 #include <bitset>
 #include <utility>
 
+#include "server_state/stores.h"
+
 namespace cobnut::store {
 
 void OutboxScanner::scan(uint64_t role_epoch) {
@@ -19,8 +21,8 @@ void OutboxScanner::scan(uint64_t role_epoch) {
   enqueue(std::move(items));
 }
 
-// A request that has made a step holds its shards until it has made all its steps. So the scan sees
-// whole requests once each shard with an outbox entry has been free for a moment.
+// Waits for running requests to finish, by briefly locking each busy shard that has pending writes.
+// The scan then sees either all writes of a request, such as EXEC, or none.
 void OutboxScanner::await_running_requests() {
   const auto do_nothing = [] {};
   server_.stores.filled_outboxes().each([&](size_t index) {
@@ -35,16 +37,18 @@ void OutboxScanner::scan_shard(size_t index, uint64_t last_number, std::vector<I
   bool has_more = shard.outbox.newest_order() > after;
   const auto read_slice = [&] { has_more = scan_slice(shard, last_number, after, items); };
   while (has_more) {
-    has_more = false;  // A writer that is stopping may not get the shard.
+    // This ends the loop if with_shard() gives up because the writer is stopping.
+    has_more = false;
     with_shard(server_, index, read_slice, &writer_.stops);
   }
 }
 
-// Appends some of the steps whose order is above `after`, and advances `after`. Returns true if the
-// shard has more.
+// Appends to `items` some of the shard's pending writes with a sequence number above `after`, and
+// advances `after`. Returns true if the shard has more writes to read.
 //
-// A step after `last_number` is left for the next scan, because it could overtake a step in a shard
-// that this scan has passed. It is taken only if its request began before `last_number`.
+// `last_number` was the highest sequence number when the scan began. A later write is left for the
+// next scan, or it could overtake an earlier write in a shard that this scan has already read. But
+// a request is queued as a whole. So if its first write belongs to this scan, all its writes do.
 bool OutboxScanner::scan_slice(const Shard& shard, uint64_t last_number, uint64_t& after,
                                std::vector<Item>& items) {
   constexpr size_t kLooksMax = 1000;
@@ -66,34 +70,29 @@ void OutboxScanner::enqueue(std::vector<Item> items) {
   std::bitset<kMapNumbers> deleting;
   for (Item& item : items) {
     if (item.kind == OutboxStep::Kind::kDelete) deleting.set(item.map);
-    // A step keeps its doubt when a change moves it to a later place.
+    // An in-doubt write may already be in the database. note_doubt() remembers that by sequence
+    // number. A merge with a later change can raise a write's number, so the number is noted again.
     if (item.is_in_doubt) writer_.maps[item.map]->session.attempts.note_doubt(item.order);
     newest_number_ = std::max(newest_number_, item.order);
     writer_.queue.add(std::move(item));
   }
-  // A change of the schema may just have added a cascade, which a new delete has to respect.
+  // Re-read the database's schema before a delete is sent, in case an ON DELETE CASCADE was added.
   for (MapWriter* map : writer_.maps) {
     if (deleting[map->number] && server_.stores.outbox_keys() > 1) map->session.look_at_catalog();
   }
 }
 
 void OutboxScanner::forget_dropped_steps(uint64_t role_epoch) {
-  bool has_new_heads = true;
-  while (has_new_heads) has_new_heads = forget_dropped_heads(role_epoch);
-}
-
-// Returns true if it has removed a step.
-bool OutboxScanner::forget_dropped_heads(uint64_t role_epoch) {
-  std::vector<SentStep> heads;
-  for (Item& item : writer_.queue.first_steps()) heads.push_back({std::move(item)});
-  bool has_removed = false;
-  const auto remove_if_dropped = [&](SentStep& head, Shard& shard, Effects*) {
-    if (head.find_in(shard) != nullptr) return;
-    writer_.queue.remove(head.item.id);
-    has_removed = true;
-  };
-  for_each_step(server_, heads, role_epoch, writer_.stops, remove_if_dropped);
-  return has_removed;
+  for (bool has_removed = true; std::exchange(has_removed, false);) {
+    std::vector<SentStep> heads;
+    for (Item& item : writer_.queue.first_steps()) heads.push_back({std::move(item)});
+    const auto remove_if_dropped = [&](SentStep& head, Shard& shard, Effects*) {
+      if (head.find_in(shard) != nullptr) return;
+      writer_.queue.remove(head.item.id);
+      has_removed = true;
+    };
+    for_each_step(server_, heads, role_epoch, writer_.stops, remove_if_dropped);
+  }
 }
 
 }  // namespace cobnut::store

@@ -1,5 +1,6 @@
-// Keeps a writer's queue in step with the outboxes of the shards: it adds their new steps, and
-// removes steps that have vanished. Owner: the writer's thread.
+// Each shard keeps the writes that the database still lacks in an outbox. The scanner adds new
+// writes from the outboxes to the writer's queue. It also removes queued writes that no outbox has
+// any more. Owner: the writer's thread.
 #pragma once
 
 #include <cstdint>
@@ -13,18 +14,18 @@ class OutboxScanner {
  public:
   explicit OutboxScanner(WriterContext& writer) : writer_(writer) {}
 
-  // Adds the steps that were made since the last scan. It adds none if the role has ended.
+  // Queues the writes made since the last scan. It does nothing if the node's role has changed.
   void scan(uint64_t role_epoch);
-  // Makes the next scan read all steps again.
+  // Makes the next scan read all pending writes again.
   void rewind() { scanned_number_ = 0; }
-  // Removes the steps at the front of the queue that are no longer in an outbox, for example after
-  // MAP.STORE DROP. While such a step is not due, it would hold up the steps that wait for it.
+  // Removes writes from the front of the queue if they were discarded, as by MAP.STORE DROP. A
+  // discarded write would otherwise block later writes until its write-delay ends.
   void forget_dropped_steps(uint64_t role_epoch);
 
-  // The queue has the steps of all changes up to this sequence number.
+  // The queue has the writes of all changes up to this sequence number.
   uint64_t scanned_number() const { return scanned_number_; }
-  // The highest sequence number that any scan has covered. It can exceed scanned_number(), because
-  // a scan takes all steps of a request if it takes one.
+  // The highest sequence number that a scan has reached. It can exceed scanned_number(), because a
+  // scan queues all writes of a request, such as EXEC, together.
   uint64_t newest_number() const { return newest_number_; }
 
  private:
@@ -35,7 +36,6 @@ class OutboxScanner {
   bool scan_slice(const Shard& shard, uint64_t last_number, uint64_t& after,
                   std::vector<Item>& items);
   void enqueue(std::vector<Item> items);
-  bool forget_dropped_heads(uint64_t role_epoch);
 
   WriterContext& writer_;
   Server& server_ = writer_.server;

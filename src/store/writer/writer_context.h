@@ -1,7 +1,8 @@
-// The state that the parts of one writer share (store/store_writer.h). Only the writer's thread
-// uses it, except for `stops`.
+// The state that the parts of one writer share. A writer is the thread that sends pending writes to
+// a store (store/store_writer.h). Only that thread uses this state, except for `stops`.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstdint>
@@ -15,17 +16,23 @@ namespace cobnut::store {
 
 // An idle writer sleeps this long at most.
 constexpr int64_t kWriterSleepMs = 100;
-// A writer looks again this soon if it waits for something that does not wake it.
+// A writer polls at this interval while it waits for an event that does not wake it.
 constexpr int64_t kWriterSoonMs = 5;
 
-// The maps of a writer that the server's current table of maps contains. A loop over this object
-// visits them in the order of their numbers.
+// The maps that one writer thread currently sends writes for. Iteration is by rising map number.
 class MapsInForce {
  public:
   using ByNumber = std::array<MapWriter*, kMapNumbers>;
 
-  void clear();
-  void add(MapWriter& map);  // REQUIRES: the map has its number.
+  void clear() {
+    by_number_ = {};
+    sorted_.clear();
+  }
+  void add(MapWriter& map) {  // REQUIRES: the map has its number.
+    std::erase(sorted_, by_number_[map.number]);
+    by_number_[map.number] = &map;
+    sorted_.insert(std::ranges::upper_bound(sorted_, map.number, {}, &MapWriter::number), &map);
+  }
 
   // Returns nullptr if this writer has no map of that number.
   MapWriter* operator[](MapNumber number) const { return by_number_[number]; }
@@ -42,7 +49,7 @@ struct WriterContext {
   explicit WriterContext(Server& its_server) : server(its_server) {}
 
   Server& server;
-  // It is true when all maps of the writer are stopping, and then ends each wait of the writer.
+  // Becomes true when all maps of this writer are stopping. The writer's waits then return early.
   std::atomic<bool> stops{false};
 
   WriterConnections connections{stops};
@@ -51,11 +58,12 @@ struct WriterContext {
   Settlement settlement{server, queue, stops};
   BatchSize batch_size;
   WaitBudget wait_budget;
-  // A batch of one unit that is still running on the first connection, while later batches use the
-  // second one (O4).
+  // A slow batch (one write, or one request's write-throughs) that is still running on the first
+  // connection, while later batches use the second one (O4).
   std::optional<StepBatch> slow_write;
-  // The position of the AOF after the last stored batch whose order matters. The next batch waits
-  // until the AOF and the backups have that position, so that no restart repeats both (O20).
+  // The AOF position after the commit record of the last batch that had cascades or triggers. The
+  // next batch waits until the AOF is durable up to here. Without the wait, a restart could send
+  // the old batch again, and its cascades could destroy newer rows (O20).
   uint64_t settled_position = 0;
 };
 

@@ -11,6 +11,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "base/text_file.h"
 #include "store_program/bucket/xml.h"
 
 namespace cobnut::store_program::bucket {
@@ -119,17 +120,16 @@ Result<Credentials> checked_credentials(Credentials credentials) {
   return credentials;
 }
 
-Result<Profile> parse_credentials_file(Bytes text, Bytes profile) {
-  constexpr Bytes kByteOrderMark = "\xef\xbb\xbf";
+Result<Profile> parse_credentials_file(Bytes bytes, Bytes profile) {
+  Result<std::string> decoded = decode_text_file(bytes);
+  if (!decoded) return Error{"the file " + decoded.error()};
+  Bytes text = *decoded;
   if (text.find('\0') != Bytes::npos) return Error{"the file must be saved as UTF-8"};
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   Profile found;
   Credentials& credentials = found.keys;
   Bytes section = "default";
   while (!text.empty()) {
-    const size_t size = std::min(text.find_first_of("\r\n"), text.size() - 1) + 1;
-    const Bytes line = without_space_around(text.substr(0, size));
-    text.remove_prefix(size);
+    const Bytes line = without_space_around(take_until(text, "\r\n"));
     if (line.starts_with('[')) section = ini_section(line);
     const size_t equals = line.find_first_of("=:");
     if (section != profile || equals == Bytes::npos) continue;

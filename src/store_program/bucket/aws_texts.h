@@ -47,7 +47,7 @@ struct Profile {
   std::string role_arn, source_profile, token_file, external_id;
   std::string command;  // This is credential_process. It is empty if the profile has keys.
 };
-Result<Profile> parse_credentials_file(Bytes text, Bytes profile);
+Result<Profile> parse_credentials_file(Bytes bytes, Bytes profile);
 Result<Credentials> parse_credentials_xml(Bytes xml);    // from STS
 Result<Credentials> parse_credentials_json(Bytes json);  // for a container or an instance
 Result<Credentials> parse_process_output(Bytes json);    // from credential_process

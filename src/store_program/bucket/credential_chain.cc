@@ -9,9 +9,9 @@
 #include <cstring>
 
 #include "base/clock.h"
+#include "base/files.h"
 #include "store_program/bucket/location.h"
 #include "store_program/bucket/shell_command.h"
-#include "store_program/bucket/whole_file.h"
 #include "store_program/hex.h"
 
 namespace cobnut::store_program::bucket {

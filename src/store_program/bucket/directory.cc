@@ -12,7 +12,6 @@
 #include "base/files.h"
 #include "base/random.h"
 #include "store_program/bucket/backend.h"
-#include "store_program/bucket/whole_file.h"
 #include "store_protocol/bucket_protocol.h"
 
 namespace cobnut::store_program::bucket {

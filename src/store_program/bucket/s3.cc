@@ -7,7 +7,7 @@
 #include <cstdlib>
 
 #include "base/clock.h"
-#include "base/numbers.h"
+#include "base/format.h"
 #include "store_program/bucket/credential_chain.h"
 #include "store_program/bucket/location.h"
 #include "store_program/hex.h"
@@ -63,8 +63,8 @@ std::string advice_for(const WebResponse& response, const std::string& own_regio
            "; set archive-region";
   const int64_t ahead_s = response.date_ms ? (wall_clock_ms() - *response.date_ms) / 1000 : 0;
   if (response.status / 100 == 4 && std::abs(ahead_s) >= kClockSkewSecondsMax)
-    return "this machine's clock is " + to_text(std::abs(ahead_s)) +
-           (ahead_s > 0 ? " s ahead of" : " s behind") + " the service's";
+    return formatted("this machine's clock is {}{} the service's", std::abs(ahead_s),
+                     ahead_s > 0 ? " s ahead of" : " s behind");
   if (code == "RequestTimeTooSkewed") return "this machine's clock differs from the service's";
   if (code == "AuthorizationHeaderMalformed" || code.starts_with("InvalidRegion"))
     return "check archive-region, which is " + own_region;
@@ -139,7 +139,7 @@ class S3Backend final : public Backend {
       token = next;
       if (std::has_single_bit(number)) earlier_token = token;
     }
-    return error_at_bucket("the listing has more than " + to_text(kListingPagesMax) + " pages");
+    return error_at_bucket(formatted("the listing has more than {} pages", kListingPagesMax));
   }
 
   Status remove(const std::string& name) override {

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/descriptor.h"
+#include "base/format.h"
 #include "base/numbers.h"
 
 namespace cobnut::store_program::bucket {
@@ -51,8 +52,8 @@ void drain_pipe(Descriptor& pipe, size_t bytes_max, std::string& output) {
 
 Error error_of_exit(int status) {
   if (WIFSIGNALED(status)) return {"it has ended by signal " + to_text(WTERMSIG(status))};
-  return {"it has ended with status " + to_text(WEXITSTATUS(status)) +
-          "; run it by hand to see its messages"};
+  return {formatted("it has ended with status {}; run it by hand to see its messages",
+                    WEXITSTATUS(status))};
 }
 
 // It waits for the exit and not for the pipe's end, because a daemon may have inherited the pipe.
@@ -72,9 +73,8 @@ Result<std::string> await_output(pid_t shell, Descriptor pipe, const Heartbeat& 
     }
     if (is_too_long || monotonic_clock_ms() >= deadline_ms) {
       if (ended != shell && kill(-shell, SIGKILL) == 0) waitpid(shell, &status, 0);
-      return Error{is_too_long
-                       ? "it has printed more than " + to_text(limits.output_bytes) + " bytes"
-                       : "it has not ended within " + to_text(limits.time_ms / 1000) + " s"};
+      return Error{is_too_long ? formatted("it has printed more than {} bytes", limits.output_bytes)
+                               : formatted("it has not ended within {} s", limits.time_ms / 1000)};
     }
     pollfd watched{.fd = pipe.get(), .events = POLLIN};
     poll(&watched, 1, kPollMs);

@@ -3,8 +3,8 @@
 #include <sha2.h>
 
 #include <algorithm>
-#include <ctime>
 
+#include "base/calendar.h"
 #include "base/hmac.h"
 #include "base/text.h"
 
@@ -13,18 +13,10 @@ namespace {
 
 constexpr Bytes kUnsignedPayload = "UNSIGNED-PAYLOAD";
 
-std::string amz_date(int64_t unix_ms) {
-  const time_t seconds = unix_ms / 1000;
-  tm time{};
-  char text[32];
-  return {text, strftime(text, sizeof text, "%Y%m%dT%H%M%SZ", gmtime_r(&seconds, &time))};
-}
-
 std::string sha256_of_lines(std::initializer_list<Bytes> lines) {
-  std::string text;
-  for (const Bytes line : lines) text.append(line).append("\n");
+  const std::string text = join(lines, "\n");
   char hex[SHA256_DIGEST_STRING_LENGTH];
-  return SHA256Data(reinterpret_cast<const uint8_t*>(text.data()), text.size() - 1, hex);
+  return SHA256Data(reinterpret_cast<const uint8_t*>(text.data()), text.size(), hex);
 }
 
 }  // namespace
@@ -37,7 +29,8 @@ WebHeaders signed_headers(Bytes method, Bytes url, WebHeaders headers,
   ASSERT(slash < mark);
   const Bytes path = url.substr(slash, mark - slash);
   const Bytes query = url.substr(std::min(mark + 1, url.size()));
-  const std::string date = amz_date(unix_ms), day = date.substr(0, date.find('T'));
+  const std::string date = format_utc(unix_ms / 1000, "%Y%m%dT%H%M%SZ");
+  const std::string day = date.substr(0, date.find('T'));
   headers["host"] = url.substr(0, slash);
   const std::string payload_hash =
       scope.service == "s3" ? std::string(kUnsignedPayload) : sha256_of_lines({payload});

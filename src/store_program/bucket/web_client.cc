@@ -6,7 +6,9 @@
 
 #include <algorithm>
 
+#include "base/backoff.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/random.h"
 
@@ -100,7 +102,7 @@ const char* lasting_cause(CURLcode code) {
 }  // namespace
 
 std::string WebResponse::summary() const {
-  return "HTTP " + to_text(status) + (error.code.empty() ? "" : " ") + error.code;
+  return formatted("HTTP {}{}{}", status, error.code.empty() ? "" : " ", error.code);
 }
 
 struct WebClient::Attempt {
@@ -116,14 +118,15 @@ Result<WebResponse> WebClient::send(const WebRequest& request) {
     return Error{"the endpoint must begin with https:// or http://"};
   const int64_t patient_until_ms = monotonic_clock_ms() + patience_ms_;
   int timeouts = 0;
-  int64_t pause_ms = kFirstPauseMs;
-  for (int attempts = 1;; attempts++, pause_ms = std::min(2 * pause_ms, kPauseMsMax)) {
+  Backoff backoff_ms(kFirstPauseMs, kPauseMsMax);
+  for (int attempts = 1;; attempts++) {
     Attempt last = attempt(request);
     timeouts += last.has_timed_out;
     const bool is_patient = monotonic_clock_ms() < patient_until_ms;
     const bool is_last = attempts >= kWebAttemptsMax || timeouts >= kWebTimeoutsMax;
     if (!last.may_pass || (is_last && !is_patient)) return std::move(last.outcome);
     const int64_t asked_ms = is_patient && last.outcome ? last.outcome->retry_after_ms : 0;
+    const int64_t pause_ms = backoff_ms.grow();
     sleep(std::max(asked_ms, pause_ms - static_cast<int64_t>(fast_random() % (pause_ms / 2))));
   }
 }

@@ -8,7 +8,9 @@
 #include <charconv>
 #include <memory>
 
+#include "base/format.h"
 #include "base/numbers.h"
+#include "base/text_file.h"
 #include "base/utf8.h"
 
 namespace cobnut::store_program::bucket {
@@ -62,7 +64,7 @@ void on_element_start(void* state, const char* name, const char** /*attributes*/
   reading.path.append("/").append(name);
   reading.text.clear();
   if (++reading.depth > kXmlDepthMax)
-    reading.refuse("the XML has more than " + to_text(kXmlDepthMax) + " levels");
+    reading.refuse(formatted("the XML has more than {} levels", kXmlDepthMax));
 }
 
 void on_element_end(void* state, const char* /*name*/) {
@@ -92,7 +94,7 @@ void on_doctype(void* state, const char*, const char*, const char*, int) {
 
 Status read_xml(Bytes document, const XmlVisit& visit) {
   // S3 sends blanks to keep a slow request alive, but XML allows none before its declaration.
-  if (document.starts_with("\xef\xbb\xbf")) document.remove_prefix(3);  // a byte order mark
+  if (document.starts_with(kByteOrderMark)) document.remove_prefix(kByteOrderMark.size());
   document.remove_prefix(std::min(document.find_first_not_of(" \t\r\n"), document.size()));
   const std::string xml = with_forbidden_characters_wrapped(document);
 

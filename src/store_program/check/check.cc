@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "store_program/check/findings.h"
 #include "store_program/follow/streams.h"
 #include "store_program/serving.h"
 #include "store_program/sql/value_types.h"

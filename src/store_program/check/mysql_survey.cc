@@ -5,7 +5,8 @@
 
 #include <algorithm>
 
-#include "store_program/check/findings.h"
+#include "base/format.h"
+#include "store_program/check/check.h"
 #include "store_program/check/own_sql.h"
 #include "store_program/sql/mysql/connection.h"
 
@@ -22,7 +23,7 @@ bool lacks_mysql_grant(const Failure& failure) {
   constexpr int kDenials[] = {ER_DBACCESS_DENIED_ERROR, ER_TABLEACCESS_DENIED_ERROR,
                               ER_COLUMNACCESS_DENIED_ERROR};
   return std::ranges::any_of(kDenials, [&](int number) {
-    return failure.text.find("(error " + to_text(number) + ")") != Bytes::npos;
+    return failure.text.find(formatted("(error {})", number)) != Bytes::npos;
   });
 }
 
@@ -89,8 +90,7 @@ MaybeFailure survey_mysql(const Settings& settings, const MaybeFailure& map_fail
   const uint64_t ours = parse_uint(connection.cell(5)).value_or(0);
   const auto add_limit = [&](const std::string& most, uint64_t others, const std::string& name) {
     if (most == "0") return;
-    found.limits.push_back("connections " + most + " " + to_text(others) + " " + to_text(ours) +
-                           " " + name);
+    found.limits.push_back(formatted("connections {} {} {} {}", most, others, ours, name));
   };
   add_limit(connection.cell(3), beyond(connected, ours + 1), "max_connections");
   add_limit(connection.cell(4), 0, "max_user_connections of " + account);

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "store_program/check/findings.h"
+#include "store_program/check/check.h"
 #include "store_program/check/own_sql.h"
 #include "store_program/follow/catalog_sql.h"
 #include "store_program/follow/prerequisites.h"

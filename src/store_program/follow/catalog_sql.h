@@ -6,6 +6,8 @@
 #include <span>
 #include <string>
 
+#include "base/text.h"
+
 namespace cobnut::store_program {
 
 // $1 is an array of names. `named` has their OIDs, `tree` adds all partitions and child tables, and
@@ -56,10 +58,7 @@ inline std::string text_array(std::span<const std::string> texts) {
 
 // {1,2}, for a parameter.
 inline std::string number_array(const std::set<uint32_t>& numbers) {
-  std::string array = "{";
-  for (const uint32_t number : numbers)
-    array.append(array.size() == 1 ? "" : ",").append(std::to_string(number));
-  return array + "}";
+  return "{" + join(numbers, ",", [](uint32_t number) { return std::to_string(number); }) + "}";
 }
 
 }  // namespace cobnut::store_program

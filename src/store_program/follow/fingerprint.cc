@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/format.h"
 #include "store_program/follow/catalog_sql.h"
 
 namespace cobnut::store_program {
@@ -197,8 +198,7 @@ bool Fingerprint::is_unread_column(const Subject& subject) const {
 std::string Fingerprint::publication() const {
   std::string text;
   for (const auto& [subject, property] : properties_) {
-    if (is_of_publication(subject.kind))
-      text += to_text(subject.oid) + ":" + property.meaning + " ";
+    if (is_of_publication(subject.kind)) text += formatted("{}:{} ", subject.oid, property.meaning);
   }
   return text;
 }

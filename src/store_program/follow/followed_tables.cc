@@ -2,10 +2,11 @@
 
 #include "store_program/follow/followed_tables.h"
 
+#include "base/format.h"
 #include "store_program/follow/catalog_sql.h"
 #include "store_program/follow/foreign_keys.h"
 #include "store_program/follow/prerequisites.h"
-#include "store_program/sql/primary_key.h"
+#include "store_program/sql/table.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -167,8 +168,8 @@ MaybeFailure FollowedTables::add_listed_table(const TableListItem& item) {
   }
   const size_t parts = found[0].key.size(), wanted = key_columns_.size();
   if (parts > 0 && wanted > 0 && parts != wanted) {
-    return misconfigured(subject + " must name as many columns as the key has, which is " +
-                         to_text(wanted));
+    return misconfigured(
+        formatted("{} must name as many columns as the key has, which is {}", subject, wanted));
   }
   list_.tables.push_back(found[0]);
   return {};

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "store_program/follow/catalog_sql.h"
 #include "store_program/serving.h"
 
@@ -25,14 +26,8 @@ SELECT conrelid, confrelid, a.attname, b.attname, place
     AND (a.attrelid, a.attnum) = (conrelid, own) AND (b.attrelid, b.attnum) = (confrelid, other)
   ORDER BY conname, c.oid, place)";
 
-std::string joined_items(const std::vector<std::string>& items) {
-  std::string text;
-  for (const std::string& item : items) text.append(text.empty() ? "" : ", ").append(item);
-  return text;
-}
-
 std::string suggestion(const std::vector<std::string>& items) {
-  return items.empty() ? "" : "; the foreign keys suggest " + joined_items(items);
+  return items.empty() ? "" : "; the foreign keys suggest " + join(items, ", ");
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/format.h"
 #include "store_program/follow/catalog_sql.h"
 #include "store_program/serving.h"
 #include "store_program/sql/postgres_slots.h"
@@ -22,9 +23,7 @@ constexpr char kLookupSettingsSql[] =
     " set_config('row_security', 'off', true), set_config('jit', 'off', true),"
     " set_config('DateStyle', 'ISO', true), set_config('bytea_output', 'hex', true)";
 
-Failure too_many_rows() {
-  return refused("it has more than " + to_text(kLookedUpKeysMax) + " rows");
-}
+Failure too_many_rows() { return refused(formatted("it has more than {} rows", kLookedUpKeysMax)); }
 
 // An array for each column.
 PostgresConnection::Texts as_arrays(const std::set<Bytes>& rows) {

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "store_program/follow/catalog_sql.h"
 #include "store_program/follow/prerequisites.h"
 #include "store_program/serving.h"
+#include "store_program/sql/dialect.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -31,11 +33,11 @@ SELECT (SELECT format('GRANT SELECT (%s) ON %I.%I TO %I;',
 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = $1::oid)";
 
 std::string column_sql(size_t step, const std::string& name) {
-  return "t" + to_text(step) + "." + qualified_name({&name, 1});
+  return formatted("t{}.{}", step, qualified_name({&name, 1}));
 }
 
-void append_item(std::string& list, Bytes separator, Bytes item) {
-  list.append(list.empty() ? "" : separator).append(item);
+std::string columns_sql(size_t step, const std::vector<std::string>& names) {
+  return join(names, ", ", [step](const std::string& name) { return column_sql(step, name); });
 }
 
 class LookupPlanner {
@@ -78,31 +80,28 @@ class LookupPlanner {
   }
 
   std::string query_sql(size_t last) const {
-    std::string columns, tables, conditions = first_conditions_sql();
-    for (const std::string& name : list_.tables[last].key)
-      append_item(columns, ", ", column_sql(chain_.size() - 1, name));
+    const std::string columns = columns_sql(chain_.size() - 1, list_.tables[last].key);
+    std::vector<std::string> tables, conditions = {first_conditions_sql()};
     for (size_t step = 0; step < chain_.size(); step++) {
       const TableAndKey &source = list_.tables[chain_[step]],
                         &target = list_.targets.at(chain_[step]);
-      append_item(tables, ", ", qualified_name(target.table) + " t" + to_text(step));
+      tables.push_back(formatted("{} t{}", qualified_name(target.table), step));
       for (size_t i = 0; step > 0 && i < target.key.size(); i++) {
-        append_item(conditions, " AND ",
-                    column_sql(step, target.key[i]) + " = " + column_sql(step - 1, source.key[i]));
+        conditions.push_back(column_sql(step, target.key[i]) + " = " +
+                             column_sql(step - 1, source.key[i]));
       }
     }
-    return "SELECT " + columns + " FROM " + tables + " WHERE " + conditions + " LIMIT " +
-           to_text(kLookedUpKeysMax + 1);
+    return formatted("SELECT {} FROM {} WHERE {} LIMIT {}", columns, join(tables, ", "),
+                     join(conditions, " AND "), kLookedUpKeysMax + 1);
   }
 
   // The values keep the types of the changed table, so that they compare as in the join.
   std::string first_conditions_sql() const {
     const std::vector<std::string>& searched = list_.targets.at(chain_[0]).key;
-    std::string columns, arrays;
-    for (size_t i = 0; i < searched.size(); i++) {
-      append_item(columns, ", ", column_sql(0, searched[i]));
-      append_item(arrays, ", ",
-                  "$" + to_text(i + 1) + "::" + keys_[chain_[0]].columns[i].type_sql + "[]");
-    }
+    const std::string columns = columns_sql(0, searched);
+    const std::string arrays = sql_list(searched.size(), ", ", [&](size_t i) {
+      return formatted("${}::{}[]", i + 1, keys_[chain_[0]].columns[i].type_sql);
+    });
     return searched.size() == 1 ? columns + " = ANY(" + arrays + ")"
                                 : "(" + columns + ") IN (SELECT * FROM unnest(" + arrays + "))";
   }

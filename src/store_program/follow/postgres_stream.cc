@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <map>
 
+#include "base/backoff.h"
+#include "base/format.h"
 #include "base/random.h"
 #include "store_program/follow/followed_tables.h"
 #include "store_program/follow/open_transactions.h"
@@ -12,8 +14,8 @@
 #include "store_program/follow/replication_connection.h"
 #include "store_program/follow/shared_stream.h"
 #include "store_program/follow/streams.h"
-#include "store_program/follow/text_converter.h"
 #include "store_program/follow/xid_snapshot.h"
+#include "store_program/hex.h"
 #include "store_program/serving.h"
 #include "store_program/sql/postgres_slots.h"
 
@@ -23,8 +25,6 @@ namespace {
 constexpr int64_t kIdleWaitUs = 250'000;
 constexpr uint64_t kBurstFramesMin = 12, kFloodFramesMin = 64;
 constexpr int64_t kBurstGatherUs = 400, kFloodGatherUs = 2'000;
-// The pause between two snapshots doubles while a transaction stays invisible.
-constexpr int64_t kSnapshotPauseUsMin = 100, kSnapshotPauseUsMax = 10'000;
 constexpr int64_t kAbandonMsMax = 1'000;
 constexpr int64_t kLockedPauseMs = 100;    // before a locked table is inspected again
 constexpr int64_t kCancelGraceMs = 1'000;  // for the error of a statement that has timed out
@@ -36,6 +36,46 @@ constexpr Bytes kAwaitedBySlot = "each open transaction that has written, in any
 
 // Our commits flush the WAL, and wait for no standby.
 constexpr char kCommitLocallySql[] = "SELECT set_config('synchronous_commit', 'local', true)";
+
+// Converts keys and names from the database's encoding to UTF-8. PostgreSQL is asked once for each
+// character, because the tables of iconv differ from those with which it converts loads.
+class TextConverter {
+ public:
+  // The connection is idle during each call of append().
+  TextConverter(const Settings& settings, PostgresConnection& connection, const char* encoding)
+      : settings_(settings), connection_(connection), encoding_(pg_char_to_encoding(encoding)) {}
+
+  // A character without an equivalent stays as it is, since no load can name its key.
+  // False: the database has not answered.
+  // In each encoding of a database, ASCII stands for itself, and the first byte gives the length.
+  bool append(Bytes text, std::string& utf8) {
+    while (!text.empty()) {
+      const Bytes character = text.substr(0, PQmblen(text.data(), encoding_));
+      text.remove_prefix(character.size());
+      if (static_cast<uint8_t>(character[0]) < 0x80) {
+        utf8 += character;
+        continue;
+      }
+      auto known = characters_.find(character);
+      if (known == characters_.end()) {
+        const size_t reply = connection_.send_once(
+            "SELECT convert_from(decode($1, 'hex'), getdatabaseencoding())", {to_hex(character)});
+        const MaybeFailure failure =
+            connection_.finish(monotonic_clock_ms() + settings_.timeout_ms);
+        if (failure && failure->cause != Failure::kRefused) return false;
+        known = characters_.emplace(character, failure ? character : connection_.text(reply)).first;
+      }
+      utf8 += known->second;
+    }
+    return true;
+  }
+
+ private:
+  const Settings& settings_;
+  PostgresConnection& connection_;
+  const int encoding_;
+  std::map<std::string, std::string, std::less<>> characters_;
+};
 
 // A failure that a method returns ends the stream. One that a member keeps ends only that member.
 class PostgresStream {
@@ -102,9 +142,9 @@ class PostgresStream {
   }
 
   static Failure not_ready(const Settings& settings, Bytes awaited, Bytes writer = "") {
-    return unavailable("the stream was not ready within " + to_text(settings.timeout_ms) +
-                       " ms; it waits for " + std::string(awaited) +
-                       (writer.empty() ? "" : "; the oldest transaction: " + std::string(writer)));
+    return unavailable(formatted(
+        "the stream was not ready within {} ms; it waits for {}{}", settings.timeout_ms, awaited,
+        writer.empty() ? "" : "; the oldest transaction: " + std::string(writer)));
   }
 
   Failure not_ready(const Member& member) {
@@ -177,7 +217,7 @@ class PostgresStream {
     member.publication = fingerprint.publication();
     member.feed->set_plan(std::make_shared<const LookupPlan>(member.tables->lookup_plan()));
     member.phase = Phase::kAwaitsEarlier;
-    snapshot_pause_us_ = kSnapshotPauseUsMin;
+    snapshot_pause_us_.reset();
     return find_writers(queries_, next_deadline_ms(), follow(id, member), is_in_doubt,
                         member.earlier);
   }
@@ -294,7 +334,7 @@ class PostgresStream {
   int64_t next_wait_us(int64_t gather_us) {
     if ((slot_ && replication_->has_more()) || wants_marker()) return 0;
     if (gather_us > 0) return gather_us;
-    const int64_t us = needs_snapshot() ? snapshot_pause_us_ : kIdleWaitUs;
+    const int64_t us = needs_snapshot() ? snapshot_pause_us_.next() : kIdleWaitUs;
     const auto next = next_new_member();
     if (next == members_.end()) return us;
     return std::clamp<int64_t>((next->second.inspect_at_ms - monotonic_clock_ms()) * 1'000, 0, us);
@@ -316,8 +356,8 @@ class PostgresStream {
       return unavailable("the stream is too far behind");
     if (reader_.awaited_markers() > 0 && sockets[2].revents == 0 &&
         monotonic_clock_ms() - replication_->heard_at_ms() > silence_ms_) {
-      return unavailable("the database has sent nothing on the stream for " + to_text(silence_ms_) +
-                         " ms");
+      return unavailable(
+          formatted("the database has sent nothing on the stream for {} ms", silence_ms_));
     }
     return {};
   }
@@ -396,8 +436,8 @@ class PostgresStream {
       if (member.phase == Phase::kAwaitsEarlier && member.earlier.empty())
         member.phase = Phase::kAwaitsMarker;
     }
-    snapshot_pause_us_ =
-        has_reported_ ? kSnapshotPauseUsMin : std::min(2 * snapshot_pause_us_, kSnapshotPauseUsMax);
+    snapshot_pause_us_.grow();
+    if (has_reported_) snapshot_pause_us_.reset();
     return {};
   }
 
@@ -461,15 +501,13 @@ class PostgresStream {
 
   bool has_reported_ = false;  // since the last wait
   uint64_t gathered_frames_ = 0;
-  int64_t snapshot_pause_us_ = kSnapshotPauseUsMin;
+  Backoff snapshot_pause_us_{100, 10'000};  // It grows while a transaction stays invisible.
 };
 
 }  // namespace
 
-Failure stream_postgres(const Settings& settings, StreamSubscriber& subscriber) {
-  return share_stream(settings, subscriber, [](const Settings& first, Subscribers& subscribers) {
-    return PostgresStream(first, subscribers).run();
-  });
+Failure run_postgres_stream(const Settings& settings, Subscribers& subscribers) {
+  return PostgresStream(settings, subscribers).run();
 }
 
 MaybeFailure check_postgres_stream(const Settings& settings,

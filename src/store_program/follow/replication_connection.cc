@@ -3,9 +3,8 @@
 #include "store_program/follow/replication_connection.h"
 
 #include <algorithm>
-#include <cinttypes>
-#include <cstdio>
 
+#include "base/format.h"
 #include "base/random.h"
 
 namespace cobnut::store_program {
@@ -30,11 +29,12 @@ MaybeFailure ReplicationConnection::begin_session(int64_t silence_ms, int64_t de
   if (!failure) failure = run("IDENTIFY_SYSTEM", deadline_ms);
   if (failure) return Failure{failure->cause, "cannot connect for replication: " + failure->text};
   const int64_t left_ms = std::max<int64_t>(deadline_ms - monotonic_clock_ms(), 1);
-  return run("SET wal_sender_timeout = " + to_text(silence_ms) +
-                 "; SET lock_timeout = " + to_text(left_ms) +
-                 "; SET DateStyle = ISO; SET bytea_output = hex;"
-                 " SELECT set_config('client_encoding', getdatabaseencoding(), false)",
-             deadline_ms);
+  return run(
+      formatted(
+          "SET wal_sender_timeout = {}; SET lock_timeout = {}; SET DateStyle = ISO; SET "
+          "bytea_output = hex; SELECT set_config('client_encoding', getdatabaseencoding(), false)",
+          silence_ms, left_ms),
+      deadline_ms);
 }
 
 MaybeFailure ReplicationConnection::create_slot(int64_t deadline_ms) {
@@ -49,10 +49,12 @@ MaybeFailure ReplicationConnection::copy_slot(const ReplicationConnection& other
   received_ = other.received_;
   confirmed_ = other.confirmed_;
   frames_ = other.frames_;
-  return run("SELECT pg_copy_logical_replication_slot(slot_name, '" + name_ +
-                 "', true) FROM pg_replication_slots WHERE slot_name = '" + other.name_ +
-                 "' AND pg_current_wal_lsn() - restart_lsn < " + to_text(kRepeatedWalBytesMax),
-             deadline_ms);
+  return run(
+      formatted(
+          "SELECT pg_copy_logical_replication_slot(slot_name, '{}', true) FROM "
+          "pg_replication_slots WHERE slot_name = '{}' AND pg_current_wal_lsn() - restart_lsn < {}",
+          name_, other.name_, kRepeatedWalBytesMax),
+      deadline_ms);
 }
 
 const char* ReplicationConnection::encoding() const {
@@ -63,9 +65,8 @@ const char* ReplicationConnection::encoding() const {
 // Without `streaming`, a large transaction spills to disk, and its commit stalls the stream.
 MaybeFailure ReplicationConnection::start(int64_t deadline_ms) {
   heard_at_ms_ = monotonic_clock_ms();
-  char position[sizeof "FFFFFFFF/FFFFFFFF"];
-  snprintf(position, sizeof position, "%" PRIX32 "/%" PRIX32,
-           static_cast<uint32_t>(received_ >> 32), static_cast<uint32_t>(received_));
+  const std::string position =
+      formatted("{:X}/{:X}", received_ >> 32, static_cast<uint32_t>(received_));
   return run("START_REPLICATION SLOT " + name_ + " LOGICAL " + position +
                  " (proto_version '2', publication_names 'cobnut', messages 'true', "
                  "streaming 'on')",

@@ -11,9 +11,10 @@
 
 #include "base/clock.h"
 #include "base/descriptor.h"
-#include "base/numbers.h"
+#include "base/format.h"
 #include "base/thread.h"
 #include "store_program/follow/key_finder.h"
+#include "store_program/follow/streams.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -86,13 +87,13 @@ class Subscription {
     if (stream_) stream_->remove(feed_);
   }
 
-  Status join(StreamLoop loop) {
+  Status join() {
     if (feed_->wake_fd() < 0) return Error{"there is no free file descriptor"};
     const StreamAddress address(feed_->settings().address, feed_->settings().password_file);
     const MutexLock lock(shared_streams_mutex);
     is_first_ = !open_streams.contains(address);
     if (is_first_) {
-      RETURN_IF_ERROR(start_stream(address, loop));
+      RETURN_IF_ERROR(start_stream(address));
     }
     stream_ = open_streams[address];
     stream_->add(feed_);
@@ -116,8 +117,9 @@ class Subscription {
       // The stream names a better cause at the deadline, unless it waits for the database then.
       if (!is_accepted_ && monotonic_clock_ms() > feed_->deadline_ms() + timeout_ms / 2) {
         return unavailable(
-            "the stream was not ready within " + to_text(timeout_ms) +
-            " ms; it waits for the database, or for an open transaction that has written");
+            formatted("the stream was not ready within {} ms; it waits for the database, or for an "
+                      "open transaction that has written",
+                      timeout_ms));
       }
     }
   }
@@ -126,14 +128,14 @@ class Subscription {
   bool has_come_too_late() const { return has_stream_ended_ && !is_first_ && !is_accepted_; }
 
  private:
-  Status start_stream(const StreamAddress& address, StreamLoop loop) NEEDS(shared_streams_mutex) {
+  Status start_stream(const StreamAddress& address) NEEDS(shared_streams_mutex) {
     int sockets[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, sockets) != 0) {
       return Error{strerror(errno)};
     }
     const auto stream = std::make_shared<SharedStream>(address, sockets[0], sockets[1]);
-    Result<Thread> thread = start_thread("stream", [stream, loop, settings = feed_->settings()] {
-      stream->end(loop(settings, *stream));
+    Result<Thread> thread = start_thread("stream", [stream, settings = feed_->settings()] {
+      stream->end(run_postgres_stream(settings, *stream));
     });
     RETURN_IF_ERROR(thread);
     thread->detach();
@@ -189,11 +191,12 @@ class Subscription {
 
 }  // namespace
 
-Failure share_stream(const Settings& settings, StreamSubscriber& subscriber, StreamLoop loop) {
+// Serves the subscriber until it fails, or the stream does.
+Failure stream_postgres(const Settings& settings, StreamSubscriber& subscriber) {
   const int64_t deadline_ms = monotonic_clock_ms() + settings.timeout_ms;
   for (;;) {
     Subscription subscription(settings, deadline_ms);
-    if (const Status joined = subscription.join(loop); !joined) {
+    if (const Status joined = subscription.join(); !joined) {
       return unavailable("cannot start a stream: " + joined.error());
     }
     Failure cause = subscription.relay(subscriber);

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "store_program/follow/feed.h"
-#include "store_program/follow/subscriber.h"
 
 namespace cobnut::store_program {
 
@@ -22,9 +21,6 @@ class Subscribers {
 };
 
 // It runs until the stream fails, and gets the settings of the first subscriber.
-using StreamLoop = Failure (*)(const Settings&, Subscribers&);
-
-// Serves the subscriber until it fails, or the stream does.
-Failure share_stream(const Settings& settings, StreamSubscriber& subscriber, StreamLoop loop);
+Failure run_postgres_stream(const Settings& settings, Subscribers& subscribers);
 
 }  // namespace cobnut::store_program

@@ -5,7 +5,6 @@
 
 #include "store_program/follow/streams.h"
 #include "store_program/sql/sqlite_file.h"
-#include "store_program/sql/sqlite_wal.h"
 
 namespace cobnut::store_program {
 namespace {

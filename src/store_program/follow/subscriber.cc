@@ -7,6 +7,7 @@
 #include <cerrno>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "store_program/one_line.h"
 
@@ -55,7 +56,7 @@ MaybeFailure StreamSubscriber::wait(int64_t us, std::span<pollfd> others) {
   if (watched[0].revents == 0) {
     const int64_t limit_ms = silence_ms_max(settings_);
     if (awaits_pong() || monotonic_clock_ms() - replied_at_ms_ < limit_ms) return {};
-    return unavailable("the stream has had no PING for " + to_text(limit_ms) + " ms");
+    return unavailable(formatted("the stream has had no PING for {} ms", limit_ms));
   }
   char buffer[4096];
   const ssize_t size = recv(socket_, buffer, sizeof(buffer), 0);

@@ -94,12 +94,9 @@ Result<TableListItem> parse_path(std::span<const Bytes> sides) {
 
 std::string as_list_names(std::span<const std::string> names, Bytes separator) {
   const auto is_plain = [](uint8_t c) { return c == '_' || c >= 0x80 || std::isalnum(c) != 0; };
-  std::string text;
-  for (const std::string& name : names) {
-    if (!text.empty()) text += separator;
-    text += std::ranges::all_of(name, is_plain) ? name : qualified_name({&name, 1});
-  }
-  return text;
+  return join(names, separator, [&](const std::string& name) {
+    return std::ranges::all_of(name, is_plain) ? name : qualified_name({&name, 1});
+  });
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/numbers.h"
+#include "base/text.h"
 
 namespace cobnut::store_program {
 
@@ -25,11 +26,10 @@ struct XidSnapshot {
 inline std::optional<XidSnapshot> parse_snapshot(Bytes text) {
   std::vector<uint32_t> xids;
   while (!text.empty()) {
-    const Bytes digits = text.substr(0, text.find(xids.size() < 2 ? ':' : ','));
+    const Bytes digits = take_until(text, xids.size() < 2 ? ':' : ',');
     const std::optional<uint64_t> xid = parse_uint(digits);
     if (!xid) return std::nullopt;
     xids.push_back(*xid);
-    text.remove_prefix(std::min(digits.size() + 1, text.size()));
   }
   if (xids.size() < 2) return std::nullopt;
   std::sort(xids.begin() + 2, xids.end());

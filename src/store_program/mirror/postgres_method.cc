@@ -2,7 +2,7 @@
 // each of its rows depends on nothing but the rows that report its key.
 #include "store_program/follow/catalog_sql.h"
 #include "store_program/follow/table_list.h"
-#include "store_program/mirror/method.h"
+#include "store_program/mirror/mirror_queries.h"
 #include "store_program/mirror/view_walk.h"
 
 namespace cobnut::store_program {

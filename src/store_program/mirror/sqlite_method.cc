@@ -2,7 +2,7 @@
 #include <cctype>
 #include <map>
 
-#include "store_program/mirror/method.h"
+#include "store_program/mirror/mirror_queries.h"
 
 namespace cobnut::store_program {
 namespace {

@@ -1,11 +1,13 @@
-#include "store_program/mirror/table_sample.h"
-
+// What --check reports about a mirror. It estimates the table's size and the time of a pass by
+// loading some rows. The database's own figures would not do: statistics may be missing, and a
+// value on disk is binary or compressed.
 #include <algorithm>
 #include <cmath>
 
+#include "base/format.h"
 #include "base/table_size.h"
 #include "store_program/follow/catalog_sql.h"
-#include "store_program/mirror/method.h"
+#include "store_program/mirror/mirror_queries.h"
 #include "store_program/serving.h"
 #include "store_program/sql/dialect.h"
 #include "store_program/sql/table_reads.h"
@@ -116,10 +118,9 @@ struct TableSample {
     const std::string key = sql_list(table.key.size(), ", ", [&](size_t i) {
       return SqlDialect::of(settings).key_part(table.key.columns[i]);
     });
-    const std::vector<Cells> rows =
-        reader.rows_of("SELECT " + key + ", (SELECT count(*)" + from + ")" + from + " ORDER BY " +
-                       (settings.kind == DriverKind::kMysql ? "rand()" : "random()") + " LIMIT " +
-                       to_text(kSampledRowsMax));
+    const std::vector<Cells> rows = reader.rows_of(
+        formatted("SELECT {}, (SELECT count(*){}){} ORDER BY {} LIMIT {}", key, from, from,
+                  settings.kind == DriverKind::kMysql ? "rand()" : "random()", kSampledRowsMax));
     if (rows.empty()) return reader.failure;
     all_rows = number_in(rows[0].back()) / share;
     weight = all_rows / static_cast<double>(rows.size());
@@ -173,8 +174,8 @@ struct TableSample {
     const MissingRows& most =
         (first.*kind).count >= (random.*kind).count ? first.*kind : random.*kind;
     if (most.count == 0) return;
-    warn_operator("the mirror will lack about " + to_text(std::llround(most.count)) +
-                  " rows that " + predicate + ", such as " + most.example);
+    warn_operator(formatted("the mirror will lack about {} rows that {}, such as {}",
+                            std::llround(most.count), predicate, most.example));
   }
 
   static double number_in(const std::optional<std::string>& cell) {
@@ -206,8 +207,8 @@ void report_mirror(const Settings& settings, const SqlTable& table, Database& da
   TableSample sample{settings, table, database};
   if (const MaybeFailure failure = sample.take_random())
     return warn_operator("the size of the mirror is not estimated: " + failure->text);
-  tell_operator(std::string(report_tag::kTableSize) + to_text(std::llround(sample.random.rows)) +
-                " " + to_text(std::llround(sample.random.bytes)));
+  tell_operator(formatted("{}{} {}", report_tag::kTableSize, std::llround(sample.random.rows),
+                          std::llround(sample.random.bytes)));
   int64_t pass_ms = 0;
   if (const MaybeFailure failure = sample.time_pass(pass_ms)) {
     warn_operator("the time of a pass over the table is not estimated: " + failure->text);

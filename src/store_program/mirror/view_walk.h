@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "store_program/mirror/node_tree.h"
-#include "store_program/sql/catalog_columns.h"
+#include "store_program/sql/catalog.h"
 
 namespace cobnut::store_program {
 

@@ -1,8 +1,7 @@
-#include "store_program/sql/catalog_columns.h"
-
 #include <algorithm>
 #include <map>
 
+#include "store_program/sql/catalog.h"
 #include "store_program/sql/dialect.h"
 
 namespace cobnut::store_program {

@@ -1,5 +1,3 @@
-#include "store_program/sql/catalog_queries.h"
-
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -10,8 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/format.h"
 #include "base/mutex.h"
-#include "store_program/sql/catalog_columns.h"
+#include "store_program/sql/catalog.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -284,7 +283,7 @@ class CatalogQueries {
   void ask_sqlite() {
     struct stat file {};
     if (stat(settings_.address.c_str(), &file) == 0)
-      catalog_.database = std::to_string(file.st_dev) + " " + std::to_string(file.st_ino);
+      catalog_.database = formatted("{} {}", file.st_dev, file.st_ino);
     if (!settings_.table.empty())
       add_properties(reader_.rows_of(kSqlitePropertiesSql, {settings_.table.back()}));
   }

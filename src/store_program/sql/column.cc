@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 
@@ -75,16 +76,17 @@ std::string Column::fitting_keys() const {
   if (has_form()) return form.fitting_keys();
   if (type == kUuid) return "UUIDs in lower case, with hyphens";
   if (type == kInteger) {
-    return (is_unsigned ? "integers from 0 to " : "integers up to ") +
-           std::to_string(largest_integer(*this)) + ", without leading zeros";
+    return formatted("{}{}, without leading zeros",
+                     is_unsigned ? "integers from 0 to " : "integers up to ",
+                     largest_integer(*this));
   }
   if (type == kBytes && limit < int64_t{kColumnKeyBytesMax}) {
-    return (is_padded ? "exactly " : "at most ") + to_text(limit) + " bytes";
+    return formatted("{}{} bytes", is_padded ? "exactly " : "at most ", limit);
   }
-  std::string bytes = "at most " + to_text(kColumnKeyBytesMax) + " bytes";
+  std::string bytes = formatted("at most {} bytes", kColumnKeyBytesMax);
   if (type == kBytes) return bytes;
   return "UTF-8 text of " + bytes +
-         (limit == INT64_MAX ? "" : " and " + to_text(limit) + " characters") +
+         (limit == INT64_MAX ? "" : formatted(" and {} characters", limit)) +
          ", without zero bytes" + (is_padded ? " or a space at its end" : "");
 }
 

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "store_program/driver.h"
 #include "store_program/sql/hosts.h"
@@ -171,7 +172,7 @@ class Database {
   }
   Failure out_of_time() const {
     return {Failure::kTryAgain,
-            "the database needs more than " + to_text(settings_.timeout_ms) + " ms"};
+            formatted("the database needs more than {} ms", settings_.timeout_ms)};
   }
   MaybeFailure read_catalog(const char* query, const std::string& table, std::vector<Cells>& rows) {
     const Sql sql{.text = query, .parameters = {Column::kText}};
@@ -194,8 +195,8 @@ class Database {
   }
   static MaybeFailure check_parameters(const Sql& sql, size_t count) {
     if (count == sql.parameters.size()) return {};
-    return misconfigured("the statement has " + to_text(count) + " parameters, and must have " +
-                         to_text(sql.parameters.size()));
+    return misconfigured(formatted("the statement has {} parameters, and must have {}", count,
+                                   sql.parameters.size()));
   }
 
   static constexpr char kNoOwnRow[] = "the writer's row is gone, or has changed";

@@ -1,8 +1,8 @@
 #include "store_program/sql/dialect.h"
 
 #include <algorithm>
-#include <ctime>
 
+#include "base/calendar.h"
 #include "base/numbers.h"
 
 namespace cobnut::store_program {
@@ -241,11 +241,7 @@ std::string SqlDialect::is_ordered(const Column& column) const {
 std::string SqlDialect::time_text(const Column& expiry, int64_t unix_ms) const {
   if (!expiry.is_time() && expiry.type != Column::kText) return to_text(unix_ms);
   unix_ms = std::clamp<int64_t>(unix_ms, 0, kLastTimestampMs);
-  const time_t seconds = unix_ms / 1000;
-  tm parts{};
-  char text[32];
-  strftime(text, sizeof(text), "%F %T.", gmtime_r(&seconds, &parts));
-  return text + to_text(1000 + unix_ms % 1000).substr(1);
+  return format_utc(unix_ms / 1000, "%F %T.") + to_text(1000 + unix_ms % 1000).substr(1);
 }
 
 }  // namespace cobnut::store_program

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/numbers.h"
+#include "base/format.h"
 #include "base/thread.h"
 
 namespace cobnut::store_program {
@@ -150,7 +150,7 @@ MaybeFailure Hosts::find_stand_in(const Settings& settings, size_t hosts, const 
     const MaybeFailure failure = connect(host, HostRole::kStandby);
     if (endpoint.is_chosen_primary()) return {};
     if (failure || endpoint.host != host)
-      return drop_stand_in("host " + to_text(host + 1) + " of the address does not answer");
+      return drop_stand_in(formatted("host {} of the address does not answer", host + 1));
     if (endpoint.role == HostRole::kReadOnly) candidates.push_back(host);
   }
   const std::optional<size_t> newest = newest_of(settings, candidates);

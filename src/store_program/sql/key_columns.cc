@@ -62,11 +62,8 @@ bool KeyColumns::fits_keys_after(Bytes prefix) const {
 }
 
 std::string KeyColumns::fitting_keys() const {
-  std::string text = columns[0].fitting_keys();
-  for (size_t i = 1; i < size(); i++) {
-    text += "; then " + in_quotes({&kKeySeparator, 1}) + " and " + columns[i].fitting_keys();
-  }
-  return text;
+  return cobnut::join(columns, "; then " + in_quotes({&kKeySeparator, 1}) + " and ",
+                      [](const Column& column) { return column.fitting_keys(); });
 }
 
 std::string KeyColumns::name() const {

@@ -1,9 +1,9 @@
 #include "store_program/sql/key_form.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <ctime>
 
+#include "base/format.h"
 #include "base/numbers.h"
 
 namespace cobnut::store_program {
@@ -47,10 +47,8 @@ std::string date_time_in_utc(Bytes printed) {
   for (int* field : {&time.tm_hour, &time.tm_min, &time.tm_sec})
     *field -= sign * take_time_field(rest);
   timegm(&time);
-  char utc[80];
-  snprintf(utc, sizeof utc, "%04d-%02d-%02d %02d:%02d:%02d", time.tm_year + 1900, time.tm_mon + 1,
-           time.tm_mday, time.tm_hour, time.tm_min, time.tm_sec);
-  return utc + std::string(fraction);
+  return formatted("{:04}-{:02}-{:02} {:02}:{:02}:{:02}{}", time.tm_year + 1900, time.tm_mon + 1,
+                   time.tm_mday, time.tm_hour, time.tm_min, time.tm_sec, fraction);
 }
 
 bool decimal_fits(const KeyForm& form, Bytes key, Bytes whole) {
@@ -103,7 +101,7 @@ std::string KeyForm::fitting_keys() const {
   std::string text = "values like " + std::string(kExampleOfKind[kind]);
   if (kind == kZonedDateTime) text += " in UTC";
   if (kind == kDate || (is_sqlite && kind != kDecimal)) return text;
-  if (scale != SIZE_MAX) text += ", with at most " + to_text(scale) + " decimals";
+  if (scale != SIZE_MAX) text += formatted(", with at most {} decimals", scale);
   return scale == 0 ? text : text + ", whose fraction does not end in 0";
 }
 

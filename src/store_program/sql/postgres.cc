@@ -10,7 +10,6 @@
 #include "store_program/sql/postgres_connection.h"
 #include "store_program/sql/postgres_fence.h"
 #include "store_program/sql/postgres_slots.h"
-#include "store_program/sql/postgres_types.h"
 #include "store_program/sql/value_types.h"
 
 namespace cobnut::store_program {

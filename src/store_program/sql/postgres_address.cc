@@ -28,9 +28,7 @@ Failure malformed_address(Bytes address, Bytes error) {
 
 // An empty item stands for libpq's default.
 PostgresAddress::List items_of_parameter(Bytes text) {
-  PostgresAddress::List items(1);
-  for (const char c : text) c == ',' ? items.emplace_back() : items.back() += c;
-  return items;
+  return split_parts(std::string(text) + ',', ',');
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <atomic>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "store_program/hex.h"
 
@@ -17,6 +18,11 @@ namespace {
 constexpr int kConnectSecondsMin = 2;      // libpq knows no shorter time
 constexpr size_t kPlannedSourcesMax = 64;  // since maps come and go
 constexpr int64_t kPlanAgeUsMax = 1'000'000;
+
+// From the catalog pg_type, where they never change.
+constexpr Oid kByteaOid = 17, kBigintOid = 20, kSmallintOid = 21, kIntegerOid = 23, kTextOid = 25,
+              kCharOid = 1042, kVarcharOid = 1043, kTimestampOid = 1114, kTimestamptzOid = 1184,
+              kUuidOid = 2950;
 
 std::atomic<int64_t> plans_outdated_at_us = 0;
 
@@ -74,6 +80,50 @@ std::string array_literal(const SqlCall& call, size_t column) {
     text += '"';
   }
   return text + "}";
+}
+
+constexpr int kLengthHeaderBytes = 4;  // which the modifier of char and varchar includes
+
+Column column_without_form(const PGresult* result, int index) {
+  const std::string name = PQfname(result, index);
+  const int modifier = PQfmod(result, index);
+  const Oid type = PQftype(result, index);
+  switch (type) {
+    case kSmallintOid:
+      return {name, Column::kInteger, INT16_MAX};
+    case kIntegerOid:
+      return {name, Column::kInteger, INT32_MAX};
+    case kBigintOid:
+      return {name, Column::kInteger};
+    case kTextOid:
+    case kCharOid:
+    case kVarcharOid:
+      return {name, Column::kText, modifier < 0 ? INT64_MAX : modifier - kLengthHeaderBytes,
+              type == kCharOid};
+    case kByteaOid:
+      return {name, Column::kBytes};
+    case kUuidOid:
+      return {name, Column::kUuid};
+    case kTimestampOid:
+    case kTimestamptzOid:
+      return {name, Column::kTimestamp};
+    default:
+      return {name, Column::kOther};
+  }
+}
+
+// The modifier of a time is its scale. That of numeric has the scale in 11 bits, with a sign.
+KeyForm key_form_of_type(Oid type, int modifier) {
+  constexpr Oid kDateOid = 1082, kTimeOid = 1083, kNumericOid = 1700;
+  const size_t of_time = modifier < 0 ? 6 : modifier;
+  if (type == kDateOid) return {KeyForm::kDate};
+  if (type == kTimeOid) return {KeyForm::kTime, of_time};
+  if (type == kTimestampOid) return {KeyForm::kDateTime, of_time};
+  if (type == kTimestamptzOid) return {KeyForm::kZonedDateTime, of_time};
+  if (type != kNumericOid) return {};
+  if (modifier < 0) return {KeyForm::kDecimal};
+  const size_t scale = (modifier - kLengthHeaderBytes) & 0x7ff;
+  return scale < 0x400 ? KeyForm{KeyForm::kDecimal, scale} : KeyForm{};
 }
 
 }  // namespace
@@ -203,7 +253,7 @@ void PostgresConnection::close() {
 // If a failed COMMIT lets the session go, no name means anything in the next session.
 void PostgresConnection::keep_session(int pid) {
   is_pinned_ = !is_direct_;
-  name_prefix_ = "cobnut_" + to_text(pid) + "_";
+  name_prefix_ = formatted("cobnut_{}_", pid);
 }
 
 void PostgresConnection::send_begin(const char* begin) {
@@ -234,14 +284,6 @@ size_t PostgresConnection::send(const std::string& sql, const Texts& parameters)
 
 size_t PostgresConnection::send(const SqlCall& call) {
   return execute(prepare(call.sql->text, true), call);
-}
-
-size_t PostgresConnection::send_once(const std::string& sql, const Texts& parameters) {
-  return execute(prepare(sql, false), parameters);
-}
-
-size_t PostgresConnection::send_once(const std::string& sql, const SqlCall& call) {
-  return execute(prepare(sql, false), call);
 }
 
 size_t PostgresConnection::send_description(const std::string& sql) {
@@ -391,8 +433,8 @@ MaybeFailure PostgresConnection::await_reply(int64_t deadline_ms) {
     const int64_t left_ms = deadline_ms - monotonic_clock_ms();
     if (left_ms <= 0 || poll(watched, 2, left_ms) == 0) {
       hosts_.note_silence(endpoint_);
-      return unavailable("the database has not answered within " + to_text(settings_.timeout_ms) +
-                         " ms");
+      return unavailable(
+          formatted("the database has not answered within {} ms", settings_.timeout_ms));
     }
     if (watched[1].revents != 0) return unavailable("the client has left");
     if (!PQconsumeInput(get())) break;
@@ -411,6 +453,12 @@ std::optional<std::string> PostgresConnection::cell(size_t index, int row, int c
   const Bytes text(PQgetvalue(result, row, column), PQgetlength(result, row, column));
   if (PQftype(result, column) != kByteaOid || !text.starts_with("\\x")) return std::string(text);
   return from_hex(text.substr(2));  // after \x
+}
+
+Column column_of_result(const PGresult* result, int index) {
+  Column column = column_without_form(result, index);
+  column.form = key_form_of_type(PQftype(result, index), PQfmod(result, index));
+  return column;
 }
 
 }  // namespace cobnut::store_program

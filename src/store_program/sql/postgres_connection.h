@@ -17,10 +17,8 @@
 
 namespace cobnut::store_program {
 
-// From the catalog pg_type, where they never change.
-constexpr Oid kByteaOid = 17, kBigintOid = 20, kSmallintOid = 21, kIntegerOid = 23, kTextOid = 25,
-              kCharOid = 1042, kVarcharOid = 1043, kTimestampOid = 1114, kTimestamptzOid = 1184,
-              kUuidOid = 2950;
+// What the types in a result mean for a column.
+Column column_of_result(const PGresult* result, int index);
 
 struct PostgresSession : DatabaseSession {
   std::unique_ptr<PGconn, decltype(&PQfinish)> connection_{nullptr, PQfinish};
@@ -72,9 +70,11 @@ class PostgresConnection : private PostgresSession {
   // Each of these returns the index of its reply. send() keeps the plan if it can.
   size_t send(const std::string& sql, const Texts& parameters = {});
   size_t send(const SqlCall& call);
-  size_t send_once(const std::string& sql, const Texts& parameters = {});
-  size_t send_once(const std::string& sql, const SqlCall& call);  // with the parameters of the call
-  size_t send_description(const std::string& sql);                // the statement does not run
+  template <typename TextsOrCall = Texts>  // An SqlCall gives only its parameters.
+  size_t send_once(const std::string& sql, const TextsOrCall& parameters = {}) {
+    return execute(prepare(sql, false), parameters);
+  }
+  size_t send_description(const std::string& sql);  // the statement does not run
   size_t send_with_nulls(const std::string& sql, int parameters);
   void forget_plans();
   // Forgets them if the source, such as a table, had other columns when they were made.

@@ -53,12 +53,12 @@ MaybeFailure PostgresFence::take(const FenceRequest& request, Claim& claim, int6
   connection_.keep_session(parse_int(failed_pids_.back()).value_or(0));
 
   lock_halves_ = halves_of_lock(request.name);
-  const auto& owner = owner_halves_ = halves_of_lock(request.name + '\0' + request.owner);
-  if (!request.owner.empty()) connection_.send_once(share, owner);
+  owner_halves_ = halves_of_lock(request.name + '\0' + request.owner);
+  if (!request.owner.empty()) connection_.send_once(share, owner_halves_);
   if (request.is_forced) connection_.send_once(share, lock_halves_);
-  MaybeFailure failure = request.joins       ? join(owner, deadline_ms)
+  MaybeFailure failure = request.joins       ? join(deadline_ms)
                          : request.is_forced ? take_by_force(deadline_ms)
-                                             : take_if_free(owner, claim, deadline_ms);
+                                             : take_if_free(claim, deadline_ms);
   if (failure) return failure;
   const std::string share_main = "SELECT pg_advisory_lock_shared" + whole_lock();
   connection_.send_once(share_main, lock_halves_);  // twice in all: see send_check()
@@ -86,15 +86,14 @@ MaybeFailure PostgresFence::take_by_force(int64_t deadline_ms) {
 
 // It looks for the owner's first session before it takes the lock, so as not to disturb a
 // successor. Only the second look is safe: from then on, no successor gets past this session.
-MaybeFailure PostgresFence::join(const PostgresConnection::Texts& owner, int64_t deadline_ms) {
+MaybeFailure PostgresFence::join(int64_t deadline_ms) {
   const std::string from_first =
       from_owner() + " AND pid IN (SELECT pid" + from_locks("$1", "$2") + " AND objsubid = 2)";
-  const PostgresConnection::Texts locks = {lock_halves_[0], lock_halves_[1], owner[0], owner[1]};
   const size_t has_lock =
       connection_.send_once("SELECT CASE WHEN count(*) > 0 THEN pg_try_advisory_lock_shared" +
                                 whole_lock() + " END" + from_first,
-                            locks);
-  const size_t first = connection_.send_once("SELECT" + from_first, locks);
+                            both_locks());
+  const size_t first = connection_.send_once("SELECT" + from_first, both_locks());
   if (auto failure = connection_.finish(deadline_ms)) return failure;
   if (connection_.cell(has_lock) == "t" && connection_.rows(first) > 0) return {};
   return nobody_to_join();
@@ -102,14 +101,12 @@ MaybeFailure PostgresFence::join(const PostgresConnection::Texts& owner, int64_t
 
 // One statement ends the owner's earlier sessions and waits for their lock. So nobody comes
 // between.
-MaybeFailure PostgresFence::take_if_free(const PostgresConnection::Texts& owner, Claim& claim,
-                                         int64_t deadline_ms) {
+MaybeFailure PostgresFence::take_if_free(Claim& claim, int64_t deadline_ms) {
   const std::string succeed = "SELECT pg_advisory_lock" + whole_lock() + from_owner() +
                               " HAVING count(pg_terminate_backend(pid)) > 0";
   for (int look = 0; look < kLooksAtStranger; look++) {
     if (look > 0) poll(nullptr, 0, kLockPauseMs);
-    const size_t ended =
-        connection_.send_once(succeed, {lock_halves_[0], lock_halves_[1], owner[0], owner[1]});
+    const size_t ended = connection_.send_once(succeed, both_locks());
     if (auto failure = connection_.finish(deadline_ms)) return failure;
     claim = connection_.rows(ended) > 0 ? Claim::kKept : Claim::kFree;
     if (claim == Claim::kKept) return {};
@@ -131,8 +128,7 @@ void PostgresFence::send_release() {
       " END FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()"
       " AND (classid::bigint, objid::bigint) IN (($1, $2), ($3, $4))";
   for (int share = 0; share < 2; share++) {
-    connection_.send_once(unlock,
-                          {lock_halves_[0], lock_halves_[1], owner_halves_[0], owner_halves_[1]});
+    connection_.send_once(unlock, both_locks());
   }
 }
 

@@ -1,4 +1,4 @@
-// Implements a fence name with advisory locks of its session. Older programs know the first two.
+// Implements a fence name with advisory locks of its session.
 //
 // - The main lock has the name's hash as one 64-bit key. A session must get it exclusively, and
 //   then keeps it as a shared lock, so that a second one can JOIN. Every version ends all its
@@ -30,10 +30,12 @@ class PostgresFence {
   bool has_successor() const;
 
  private:
-  MaybeFailure join(const PostgresConnection::Texts& owner, int64_t deadline_ms);
+  MaybeFailure join(int64_t deadline_ms);
   MaybeFailure take_by_force(int64_t deadline_ms);
-  MaybeFailure take_if_free(const PostgresConnection::Texts& owner, Claim& claim,
-                            int64_t deadline_ms);
+  MaybeFailure take_if_free(Claim& claim, int64_t deadline_ms);
+  PostgresConnection::Texts both_locks() const {
+    return {lock_halves_[0], lock_halves_[1], owner_halves_[0], owner_halves_[1]};
+  }
 
   const Settings& settings_;
   PostgresConnection& connection_;

@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "store_program/mirror/table_sample.h"
+#include "base/format.h"
+#include "store_program/mirror/mirror_queries.h"
 #include "store_program/serving.h"
 
 namespace cobnut::store_program {
@@ -65,11 +66,10 @@ MaybeFailure check_keys_and_expiries(const Settings& settings, const SqlTable& t
     const int64_t time = expiry_of(row[0]).value_or(0);
     const bool is_seconds = time >= kSecondsMin && time < kSecondsMax;
     if (!is_seconds && (time < kJulianDaysMin || time >= kJulianDaysMax)) continue;
-    return misconfigured("the expiry column " + in_quotes(settings.columns.expiry) + " has " +
-                         to_text(time) + ", which looks like " +
-                         (is_seconds ? "Unix seconds" : "Julian days") +
-                         " and not like Unix milliseconds; convert it in load and save of your"
-                         " own, or leave it out of columns");
+    return misconfigured(formatted(
+        "the expiry column {} has {}, which looks like {} and not like Unix milliseconds; convert "
+        "it in load and save of your own, or leave it out of columns",
+        in_quotes(settings.columns.expiry), time, is_seconds ? "Unix seconds" : "Julian days"));
   }
   std::vector<Cells> indexes;
   if (database.list_unique_indexes(indexes) || is_unique_by(key, indexes)) return {};

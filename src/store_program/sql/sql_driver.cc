@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "store_program/mirror/database_clock.h"
-#include "store_program/mirror/method.h"
-#include "store_program/sql/catalog_queries.h"
+#include "store_program/mirror/mirror_queries.h"
+#include "store_program/sql/catalog.h"
 #include "store_program/sql/database.h"
 #include "store_program/sql/dialect.h"
 #include "store_program/sql/row_checks.h"

@@ -14,7 +14,6 @@
 #include "store_program/sql/database.h"
 #include "store_program/sql/sqlite_fence.h"
 #include "store_program/sql/sqlite_file.h"
-#include "store_program/sql/sqlite_wal.h"
 #include "store_program/sql/value_types.h"
 
 namespace cobnut::store_program {
@@ -31,9 +30,8 @@ constexpr char kSqliteIndexesSql[] =
     " SELECT i.seq, k.name FROM pragma_index_list($1) i, pragma_index_info(i.name) k"
     " WHERE i.\"unique\" AND NOT i.partial";
 
-// These are SQLite's rules for the affinity of a column, and one for times.
-Column::Type type_of_declaration(const char* declared) {
-  const std::string type = to_upper(declared ? declared : "");
+// These are SQLite's rules for a column's affinity, and one for times. `type` is in upper case.
+Column::Type type_of_declaration(Bytes type) {
   const auto has = [&](Bytes part) { return type.find(part) != Bytes::npos; };
   if (has("INT")) return Column::kInteger;
   if (has("CHAR") || has("CLOB") || has("TEXT")) return Column::kText;
@@ -42,9 +40,8 @@ Column::Type type_of_declaration(const char* declared) {
   return type.empty() || type == "ANY" ? Column::kUntyped : Column::kOther;
 }
 
-KeyForm::Kind form_of_declaration(const char* declared) {
-  const std::string type = to_upper(declared ? declared : "");
-  const Column::Type affinity = type_of_declaration(declared);
+KeyForm::Kind form_of_declaration(Bytes type) {
+  const Column::Type affinity = type_of_declaration(type);
   if (affinity == Column::kTimestamp)
     return type == "DATE" ? KeyForm::kDate : type == "TIME" ? KeyForm::kTime : KeyForm::kDateTime;
   const bool is_decimal = type.starts_with("NUMERIC") || type.starts_with("DECIMAL");
@@ -170,14 +167,13 @@ class Sqlite final : public Database {
     Prepared all;
     if (!failure) failure = compile(all_columns_sql(settings_), all);
     for (int i = 0; !failure && i < sqlite3_column_count(all.statement.get()); i++) {
-      columns.push_back(
-          {.name = sqlite3_column_name(all.statement.get(), i),
-           .type = type_of_declaration(sqlite3_column_decltype(all.statement.get(), i)),
-           .is_loose = true,
-           .form = {.kind = form_of_declaration(sqlite3_column_decltype(all.statement.get(), i)),
-                    .is_sqlite = true}});
       const char* const declared = sqlite3_column_decltype(all.statement.get(), i);
-      columns.back().value_type.kind = kind_of_sqlite_declaration(declared ? declared : "");
+      const std::string type = to_upper(declared ? declared : "");
+      columns.push_back({.name = sqlite3_column_name(all.statement.get(), i),
+                         .type = type_of_declaration(type),
+                         .is_loose = true,
+                         .form = {.kind = form_of_declaration(type), .is_sqlite = true},
+                         .value_type = {kind_of_sqlite_declaration(type)}});
     }
     if (!failure && !settings_.table.empty()) failure = add_traits(columns);
     is_outdated_ = failure.has_value();

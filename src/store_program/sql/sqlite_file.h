@@ -1,27 +1,27 @@
 // Which file the address of a SQLite store means. Loads and the stream of changes must agree on it.
+//
+// It also keeps that file from the WAL of the file that it has replaced. SQLite finds a WAL by its
+// name alone, and our open connections keep the old one from being removed. Any thread.
 #pragma once
 
 #include <sqlite3.h>
 
-#include <filesystem>
 #include <string>
 
-#include "store_program/settings.h"
+#include "store_program/driver.h"
 
 namespace cobnut::store_program {
 
-// With a directory in front, no name is special: neither :memory: nor file:name.
-inline std::string sqlite_path(const Settings& settings) {
-  return (settings.address.starts_with('/') ? "" : "./") + settings.address;
-}
+std::string sqlite_path(const Settings& settings);
+// Whether the address no longer leads to the open file.
+bool is_replaced(sqlite3* database, const Settings& settings);
 
-// Whether the address no longer leads to the open file. SQLite alone misses a changed symlink.
-inline bool is_replaced(sqlite3* database, const Settings& settings) {
-  int has_moved = 0;
-  sqlite3_file_control(database, "main", SQLITE_FCNTL_HAS_MOVED, &has_moved);
-  const char* opened = sqlite3_db_filename(database, "main");
-  std::error_code ignored;
-  return has_moved || !opened || !std::filesystem::equivalent(settings.address, opened, ignored);
-}
+// Remembers which WAL belongs to the connection's file. Call it after each read until it returns
+// true, because the file may get a WAL later.
+bool note_wal(sqlite3* database);
+
+// Call it before a connection's first statement. If the WAL at its path belongs to an earlier file,
+// it is renamed. That fails if another program has used the two together.
+MaybeFailure set_aside_old_wal(sqlite3* database);
 
 }  // namespace cobnut::store_program

@@ -3,13 +3,20 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "base/format.h"
+#include "base/mutex.h"
 #include "base/numbers.h"
 #include "store_program/driver.h"
 #include "store_program/sql/dialect.h"
-#include "store_program/sql/primary_key.h"
 
 namespace cobnut::store_program {
 namespace {
+
+using NameList = std::vector<std::string>;
+
+Mutex settled_keys_mutex;
+// By table. A process serves one address.
+std::map<NameList, NameList> settled_keys GUARDED_BY(settled_keys_mutex);
 
 // The line end closes a comment at the end of the user's SQL.
 std::string own_load(const Settings& settings) {
@@ -262,6 +269,19 @@ Result<SqlTable> lay_out_table(const Settings& settings, const std::vector<Colum
   add_save(settings, table);
   add_delete(settings, table);
   return table;
+}
+
+Result<NameList> settle_key(const Settings& settings, const NameList& primary) {
+  if (primary.empty())
+    return Error{"the table has no primary key, so columns must name the key, as in 'id, *'"};
+  if (primary.size() > kKeyColumnsMax)
+    return Error{formatted("the primary key has more than {} columns", kKeyColumnsMax)};
+  const MutexLock lock(settled_keys_mutex);
+  const NameList& key = settled_keys.try_emplace(settings.table, primary).first->second;
+  if (key == primary) return key;
+  return Error{"the primary key is no longer " +
+               sql_list(key.size(), ", ", [&](size_t i) { return in_quotes(key[i]); }) +
+               ", so columns must name the key"};
 }
 
 // A join that must not sort may fall back to reading a whole table for each row.

@@ -3,11 +3,11 @@
 #pragma once
 
 #include <array>
+#include <compare>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "base/bytes.h"
@@ -36,10 +36,7 @@ struct WriteShape {
   size_t rows = 1;  // only an INSERT can have more
   bool may_upsert = true;
 
-  bool operator<(const WriteShape& other) const {
-    return std::tie(inserts, rows, may_upsert, cells) <
-           std::tie(other.inserts, other.rows, other.may_upsert, other.cells);
-  }
+  auto operator<=>(const WriteShape&) const = default;
 };
 
 struct SqlTable {
@@ -74,6 +71,12 @@ struct SqlTable {
 std::string all_columns_sql(const Settings& settings);
 Status check_named_columns(const Settings& settings, const std::vector<Column>& columns);
 Result<SqlTable> lay_out_table(const Settings& settings, const std::vector<Column>& columns);
+// Gives the key of a map whose `columns` name none. Any thread.
+// `primary` has the columns of the table's primary key, as a session sees them now. The first such
+// answer holds for the life of the process, and another one is an error. Otherwise a load, a
+// waiting write and the stream of changes could take one key for different rows.
+Result<std::vector<std::string>> settle_key(const Settings& settings,
+                                            const std::vector<std::string>& primary);
 
 // The rest needs the setting `table`.
 // Adapts the loads and pages to a view of PostgreSQL that groups its rows.

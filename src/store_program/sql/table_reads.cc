@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "store_program/sql/catalog_columns.h"
+#include "store_program/sql/catalog.h"
 #include "store_program/sql/dialect.h"
 
 namespace cobnut::store_program {

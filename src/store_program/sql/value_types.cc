@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "base/numbers.h"
+#include "base/format.h"
 #include "base/text.h"
 
 namespace cobnut::store_program {
@@ -66,9 +66,8 @@ std::string proposed_field_type(const TypedColumn& column) {
   if (kind == ColumnType::kPoint) return "GEO";
   if ((kind != ColumnType::kVector && kind != ColumnType::kHalfVector) || is_array || size == 0)
     return {};
-  return std::string("VECTOR HNSW 6 TYPE ") +
-         (kind == ColumnType::kVector ? "FLOAT32" : "FLOAT16") + " DIM " + to_text(size) +
-         " DISTANCE_METRIC COSINE";
+  return formatted("VECTOR HNSW 6 TYPE {} DIM {} DISTANCE_METRIC COSINE",
+                   kind == ColumnType::kVector ? "FLOAT32" : "FLOAT16", size);
 }
 
 }  // namespace

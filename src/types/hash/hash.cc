@@ -11,24 +11,20 @@ namespace cobnut {
 
 MemberTable* new_table_of(const PackedHash& hash, CollectionHeap& heap) {
   auto* const table = new MemberTable(heap, MemberTable::Values::kOne);
-  for (FieldCursor fields = hash.fields(); fields.left > 0;) {
-    const PackedField field = fields.next();
+  HashView(hash, INT64_MIN).for_each([&](const HashField& each) {
     char name_digits[kIntTextMax], value_digits[kIntTextMax];
-    const Bytes name = name_of(field, hash.layout()).text(name_digits);
-    table->insert(table->find(name), name, packed_text::read(field.value).text(value_digits),
-                  field.deadline_ms());
-  }
+    const Bytes name = each.field.text(name_digits);
+    table->insert(table->find(name), name, each.value.text(value_digits), each.deadline_ms);
+  });
   return table;
 }
 
 HashSize HashSize::of(const PackedHash& hash) {
   HashSize size;
-  for (FieldCursor cursor = hash.fields(); cursor.left > 0;) {
-    const PackedField field = cursor.next();
+  HashView(hash, INT64_MIN).for_each([&](const HashField& each) {
     char name_digits[kIntTextMax], value_digits[kIntTextMax];
-    size.add(name_of(field, hash.layout()).text(name_digits),
-             packed_text::read(field.value).text(value_digits));
-  }
+    size.add(each.field.text(name_digits), each.value.text(value_digits));
+  });
   return size;
 }
 
@@ -88,19 +84,11 @@ HashEdit::~HashEdit() {
 }
 
 std::optional<HashText> HashEdit::value(Bytes field) const {
-  if (table_ == nullptr) return found_ ? packed_view().value(field) : std::nullopt;
-  const MemberLocation location = find(field);
-  if (!location || is_expired(location)) return std::nullopt;
-  HashText text;
-  text.bytes = (*location).value;
-  return text;
+  return there() ? view().value(field) : std::nullopt;
 }
 
 std::optional<int64_t> HashEdit::deadline_ms(Bytes field) const {
-  if (table_ == nullptr) return found_ ? packed_view().deadline_ms(field) : std::nullopt;
-  const MemberLocation location = find(field);
-  if (!location || is_expired(location)) return std::nullopt;
-  return (*location).deadline_ms;
+  return there() ? view().deadline_ms(field) : std::nullopt;
 }
 
 // Converts the hash to a table. Returns false if memory runs out.
@@ -130,7 +118,13 @@ std::optional<HashEdit::Set> HashEdit::create(std::span<const Bytes> pairs, Even
     longest = std::max({longest, pairs[i].size(), pairs[i + 1].size()});
   }
   const bool is_hashtable = longest > limits_.text_bytes;
-  if (!limits_.may_pack(is_hashtable, size)) return create_table(pairs, event, added);
+  if (!limits_.may_pack(is_hashtable, size)) {
+    table_ = new MemberTable(keyspace_.heap(), pairs);
+    new_table_ = true;
+    for (size_t i = 0; i < pairs.size(); i += 2) set_in_table(pairs[i], pairs[i + 1], kNoDeadline);
+    *added = table_->elements();
+    return store_table(event) ? Set::kAdded : Set::kNoMemory;
+  }
   HashPacker packer(keyspace_.layouts(), size.fields);
   for (size_t i = 0; i < pairs.size(); i += 2)
     packer.add({.bytes = pairs[i]}, HashText::parse(pairs[i + 1]));
@@ -139,14 +133,6 @@ std::optional<HashEdit::Set> HashEdit::create(std::span<const Bytes> pairs, Even
   const WriteResult written =
       keyspace_.put(db_, key_, found_, hash_value(packer.pack(is_hashtable)), kNoExpiry, event);
   return written == WriteResult::kOk ? Set::kAdded : Set::kNoMemory;
-}
-
-HashEdit::Set HashEdit::create_table(std::span<const Bytes> pairs, Event event, size_t* added) {
-  table_ = new MemberTable(keyspace_.heap(), pairs);
-  new_table_ = true;
-  for (size_t i = 0; i < pairs.size(); i += 2) set_in_table(pairs[i], pairs[i + 1], kNoDeadline);
-  *added = table_->elements();
-  return store_table(event) ? Set::kAdded : Set::kNoMemory;
 }
 
 HashEdit::Set HashEdit::set(Bytes field, Bytes value, int64_t deadline_ms) {
@@ -216,11 +202,10 @@ bool HashEdit::committed(std::initializer_list<Event> events) {
     first = false;
   }
   const PackedHash packed(blob_.data());
-  const bool empty = (table_ != nullptr ? table_->elements() : packed.header().fields) == 0;
   const bool has_lost_ttls =
       found_->has_expiring_fields() &&
       (table_ != nullptr ? table_->elements_with_deadline() == 0 : !packed.header().has_deadlines);
-  return settled(keyspace_, db_, key_, found_, empty, armed_ || has_lost_ttls);
+  return settled(keyspace_, db_, key_, found_, view().size() == 0, armed_ || has_lost_ttls);
 }
 
 bool HashEdit::store_table(Event event) {

@@ -40,8 +40,8 @@ class HashView {
       : table_(static_cast<const MemberTable*>(entry.collection())),
         packed_(table_ == nullptr ? entry.bytes().data() : nullptr),
         now_ms_(now_ms) {}
-  HashView(const PackedHash& packed, int64_t now_ms)
-      : table_(nullptr), packed_(packed), now_ms_(now_ms) {}
+  HashView(const PackedHash& packed, int64_t now_ms, const MemberTable* table = nullptr)
+      : table_(table), packed_(packed), now_ms_(now_ms) {}
 
   size_t size() const {  // includes expired fields, as HLEN does
     return table_ != nullptr ? table_->elements() : packed_.header().fields;
@@ -89,11 +89,7 @@ class HashView {
 
  private:
   static HashField field_of(const TableMember& element) {
-    HashField field;
-    field.field.bytes = element.key;
-    field.value.bytes = element.value;
-    field.deadline_ms = element.deadline_ms;
-    return field;
+    return {{.bytes = element.key}, {.bytes = element.value}, element.deadline_ms};
   }
   [[gnu::always_inline]] static HashField field_of(const PackedField& field, const Layout* layout) {
     return {name_of(field, layout), packed_text::read(field.value), field.deadline_ms()};
@@ -202,13 +198,12 @@ class HashEdit {
   [[nodiscard]] bool committed(Event event) { return committed({event}); }
 
  private:
-  HashView packed_view() const { return {PackedHash(blob_.data()), keyspace_.now_ms()}; }
+  HashView view() const { return {PackedHash(blob_.data()), keyspace_.now_ms(), table_}; }
   MemberLocation find(Bytes field) const { return table_->find(field); }
   bool is_expired(const MemberLocation& location) const {
     return (*location).deadline_ms < keyspace_.now_ms();
   }
   bool promote();
-  Set create_table(std::span<const Bytes> pairs, Event event, size_t* added);
   bool store_table(Event event);
   Set set_in_table(Bytes field, Bytes value, int64_t deadline_ms);
 

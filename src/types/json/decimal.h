@@ -2,6 +2,8 @@
 // formats. Any thread may call these functions.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 
 namespace cobnut::json {
@@ -16,26 +18,11 @@ struct Decimal {
 Decimal decimal_of(double value);
 double double_of(const Decimal& decimal);
 
-inline constexpr uint64_t kPowersOfTen[] = {1,
-                                            10,
-                                            100,
-                                            1'000,
-                                            10'000,
-                                            100'000,
-                                            1'000'000,
-                                            10'000'000,
-                                            100'000'000,
-                                            1'000'000'000,
-                                            10'000'000'000,
-                                            100'000'000'000,
-                                            1'000'000'000'000,
-                                            10'000'000'000'000,
-                                            100'000'000'000'000,
-                                            1'000'000'000'000'000,
-                                            10'000'000'000'000'000,
-                                            100'000'000'000'000'000,
-                                            1'000'000'000'000'000'000,
-                                            10'000'000'000'000'000'000u};
+inline constexpr auto kPowersOfTen = [] {
+  std::array<uint64_t, 20> powers = {1};
+  for (size_t i = 1; i < powers.size(); i++) powers[i] = 10 * powers[i - 1];
+  return powers;
+}();
 
 // The field widths of a binary floating-point format like those of IEEE 754.
 struct FloatWidth {

@@ -102,7 +102,6 @@ void Document::cut_leaves(Branch& branch, Bytes children, std::vector<BranchLeaf
     }
     size += more;
     count++;
-    return true;
   });
   if (count > 0) to.push_back(make_leaf(branch, children));
 }
@@ -113,18 +112,16 @@ BranchLeaf Document::make_leaf(Branch& branch, Bytes children) {
     leaf.size += static_cast<uint32_t>(size_in_leaf(child));
     if (child.value.is_branch()) leaf.whole_bytes += child.value.branch()->whole_bytes;
     ++leaf.count;
-    return true;
   });
   if (leaf.count == 0) return leaf;
   char* to = leaf.data = allocate(leaf.size);
   const char* copied = children.begin();
   if (leaf.size < children.size()) {
     each_in_run(children, branch.is_object, [&](const Child& child) {
-      if (!needs_branch(child.value)) return true;
+      if (!needs_branch(child.value)) return;
       to = put_branch(put_bytes(to, {copied, child.value.begin()}), child.value);
       leaf.whole_bytes += Node(to - kHeadBytesMax).branch()->whole_bytes;
       copied = child.value.end();
-      return true;
     });
   }
   put_bytes(to, {copied, children.end()});
@@ -172,7 +169,6 @@ void Document::index_members(Branch& branch, size_t first) {
       uint32_t& slot = branch.probe(hash, [&](uint32_t leaf) { return leaf == number; });
       branch.slots_used += slot == 0;
       slot = Branch::slot_for(hash, number);
-      return true;
     });
   }
 }
@@ -250,10 +246,7 @@ void Document::free_leaf(Branch& branch, const BranchLeaf& leaf) {
 void Document::free_branches(Node value) {
   if (!value.is_branch()) return;
   Branch& branch = *value.branch();
-  const auto free_child = [&](const Child& child) {
-    free_branches(child.value);
-    return true;
-  };
+  const auto free_child = [&](const Child& child) { free_branches(child.value); };
   for (const BranchLeaf& leaf : branch.leaves) {
     if (leaf.whole_bytes > leaf.size) each_in_run(leaf.bytes(), branch.is_object, free_child);
     free_leaf(branch, leaf);

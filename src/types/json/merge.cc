@@ -14,11 +14,10 @@ void write_without_nulls(Buffer& out, Node value) {
   const size_t begin = begin_container(out);
   uint32_t count = 0;
   each_child(value, [&](const Child& member) {
-    if (member.value.is(Kind::kNull)) return true;
+    if (member.value.is(Kind::kNull)) return;
     out.append(member.packed_name());
     write_without_nulls(out, member.value);
     ++count;
-    return true;
   });
   end_container(out, begin, Kind::kObject, count);
 }

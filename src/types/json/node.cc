@@ -12,10 +12,7 @@ uint32_t Node::count() const {
   const size_t width = row().length_bytes;
   if (width > 1) return static_cast<uint32_t>(load_unsigned(at_ + 1 + width, width));
   uint32_t children = 0;
-  each_in_run(content(), is(Kind::kObject), [&](const Child&) {
-    ++children;
-    return true;
-  });
+  each_in_run(content(), is(Kind::kObject), [&](const Child&) { ++children; });
   return children;
 }
 

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <type_traits>
 
 #include "base/bytes.h"
 #include "types/json/branch.h"
@@ -181,13 +182,18 @@ struct Child {
   uint32_t index = 0;  // position in the array, or in the run for an object member
 };
 
-// Calls `visit` for each child of a run, until it returns false. Returns true if it never did.
+// Calls `visit` for each child of a run, until it returns false. Returns true if it never did. A
+// `visit` that returns nothing gets all children.
 template <typename Visit>
 bool each_in_run(Bytes bytes, bool has_names, Visit&& visit, uint32_t run = 0, uint32_t index = 0) {
   for (const char* at = bytes.data(); at != bytes.data() + bytes.size(); index++) {
     const Child child(at, has_names, run, index);
     at = child.value.end();
-    if (!visit(child)) return false;
+    if constexpr (std::is_void_v<decltype(visit(child))>) {
+      visit(child);
+    } else if (!visit(child)) {
+      return false;
+    }
   }
   return true;
 }

@@ -133,6 +133,15 @@ Result<uint32_t> pack_with(dom::parser& parser, Bytes text, const PackOptions& h
 
 }  // namespace
 
+// The parser copies the text and its strings, and the output doubles. Each value also takes two
+// words of the tape and two indexes.
+size_t pack_memory_bytes(Bytes text) {
+  if (text.size() <= kKeptTextMax) return 0;
+  size_t values = 0;
+  for (const char c : text) values += c == ',' || c == ':' || c == '[' || c == '{';
+  return 4 * text.size() + 24 * values;
+}
+
 Result<uint32_t> pack(Bytes text, const PackOptions& how, Buffer& out) {
   if (const std::optional<int64_t> number = parse_int(text);
       number && out.room(kScalarRoom) != nullptr) {

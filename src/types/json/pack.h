@@ -20,6 +20,8 @@ struct PackOptions {
 // Parses one value, appends it to `out`, and returns its nesting depth. An error names the position
 // or the limit, and never quotes the text. Each thread keeps about 500 KiB for its parser.
 Result<uint32_t> pack(Bytes text, const PackOptions& how, Buffer& out);
+// Estimates the memory that pack() needs beside the thread's own parser, with its output.
+size_t pack_memory_bytes(Bytes text);
 
 // Like pack(), for CBOR (RFC 8949) as Redis 8.8 writes it, with the typed arrays of RFC 8746.
 // Returns false if the input is malformed or has no JSON equivalent.

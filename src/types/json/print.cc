@@ -203,7 +203,6 @@ size_t estimate_text_size(Node value) {
     each_in_run(leaf.bytes(), branch.is_object, [&](const Child& child) {
       of_leaf +=
           (branch.is_object ? child.name().size() + 3 : 0) + estimate_text_size(child.value) + 1;
-      return true;
     });
     total += of_leaf * std::exchange(unsampled, 0) / leaf.whole_bytes;
   }

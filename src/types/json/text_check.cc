@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <optional>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -122,9 +123,8 @@ class TextChecker {
 };
 
 Error mistake_at(Bytes mistake, Bytes before) {
-  return {std::string(mistake) + " at line " +
-          std::to_string(std::ranges::count(before, '\n') + 1) + " column " +
-          std::to_string(before.size() - before.rfind('\n'))};
+  return {formatted("{} at line {} column {}", mistake, std::ranges::count(before, '\n') + 1,
+                    before.size() - before.rfind('\n'))};
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <compare>
 
 #include "base/assert.h"
+#include "base/format.h"
 #include "memory/large.h"
 
 namespace cobnut::json {
@@ -80,8 +81,9 @@ bool Work::fail(std::string error) {
 
 bool Work::fail_by_steps() {
   return !failed() &&
-         fail("ERR the path takes more than " + std::to_string(kSteps) + " steps plus " +
-              std::to_string(kStepsPerByte) + " for each byte of the document");
+         fail(formatted(
+             "ERR the path takes more than {} steps plus {} for each byte of the document", kSteps,
+             kStepsPerByte));
 }
 
 // The vectors and the arena grow by doubling, so the next locations take at most twice as much as
@@ -89,7 +91,7 @@ bool Work::fail_by_steps() {
 bool Work::reserve_locations() {
   if (failed()) return false;
   if (locations_ < 0)
-    return fail("ERR the path leads to more than " + std::to_string(kLocationsMax) + " values");
+    return fail(formatted("ERR the path leads to more than {} values", kLocationsMax));
   unreserved_below_ = std::max<int64_t>(locations_ - kLocationsPerReservation, 0);
   const size_t wanted = 2 * memory_.heap_bytes();
   if (wanted <= reserved_bytes_) return true;
@@ -127,10 +129,7 @@ MemberFinder::MemberFinder(Node object, Node names, Work& work) : object_(object
   };
   if (object.is_branch() || !has_many(names) || !has_many(object)) return;
   work.spend(kStepsToBisect * object.count());
-  each_child(object, [&](const Child& member) {
-    sorted_.push_back(member);
-    return true;
-  });
+  each_child(object, [&](const Child& member) { sorted_.push_back(member); });
   std::ranges::sort(sorted_, {}, &Child::name);
 }
 

@@ -63,7 +63,6 @@ void ObjectWriter::drop_repeats() {
   const uint32_t with_repeats = count_;
   each_in_run(members, true, [&](const Child& member) {
     if (std::exchange(slots[slot_of(member)], member.begin) != nullptr) count_--;
-    return true;
   });
   if (count_ == with_repeats) return;
   std::vector<bool> is_copied(slots.size());
@@ -71,7 +70,6 @@ void ObjectWriter::drop_repeats() {
     const size_t at = slot_of(member);
     if (!is_copied[at]) out_.append({slots[at], Child(slots[at], true).value.end()});
     is_copied[at] = true;
-    return true;
   });
   const Bytes copy = out_.bytes().substr(first + size);
   out_.commit(put_bytes(out_.data() + first, copy));
@@ -84,7 +82,6 @@ void write_flat(Buffer& out, Node value) {
   each_child(value, [&](const Child& child) {
     out.append(child.packed_name());
     write_flat(out, child.value);
-    return true;
   });
   end_container(out, begin, value.kind(), value.count());
 }

@@ -37,9 +37,7 @@ Value ListBuilder::take(std::string* bytes) {
       pack.bytes() + sizeof(ListNode) <= limit_.bytes) {
     *bytes = pack.pack();
     heap_.discard(list_);
-    value.encoding = Encoding::kListpack;
-    value.collection = nullptr;
-    value.bytes = *bytes;
+    value = {.type = Type::kList, .encoding = Encoding::kListpack, .bytes = *bytes};
   }
   list_ = nullptr;
   return value;

@@ -69,12 +69,11 @@ bool ListValue::promote() {
   return false;
 }
 
-// Whether a blob that grows by this remains one.
-bool ListValue::room_in_blob(size_t bytes, size_t elements) {
-  const listpack::View pack = blob();
-  return pack.bytes() + bytes <=
-             std::min<size_t>(kListBlobBytesMax, limit_.bytes - sizeof(ListNode)) &&
-         pack.count() + elements <= limit_.elements;
+// Whether a blob that grows by this remains one. A missing key counts as an empty blob.
+bool ListValue::room_in_blob(size_t bytes, size_t elements) const {
+  const size_t bytes_max = std::min<size_t>(kListBlobBytesMax, limit_.bytes - sizeof(ListNode));
+  return (found_ ? blob().bytes() : listpack::kEmptyBytes) + bytes <= bytes_max &&
+         (found_ ? blob().count() : 0) + elements <= limit_.elements;
 }
 
 void ListValue::about_to_add(Bytes text) {
@@ -90,18 +89,13 @@ bool ListValue::push(ListEnd end, std::span<const Bytes> texts) {
   if (!found_ || found_->collection() == nullptr) {
     EntryBlob storage(keyspace_, db_, key_, found_, Type::kList, Encoding::kListpack);
     const Texts source(texts, end == ListEnd::kFront);
-    const size_t bytes = source.bytes();
     const bool absent = !found_;
-    if (absent) {
-      if (listpack::kEmptyBytes + bytes <=
-              std::min<size_t>(kListBlobBytesMax, limit_.bytes - sizeof(ListNode)) &&
-          texts.size() <= limit_.elements)
-        return listpack::create(storage, source);
-      if (!listpack::create(storage, listpack::Nothing())) return false;
-    } else if (room_in_blob(bytes, texts.size())) {
+    if (room_in_blob(source.bytes(), texts.size())) {
+      if (absent) return listpack::create(storage, source);
       return end == ListEnd::kFront ? listpack::prepend(storage, source)
                                     : listpack::append(storage, source);
     }
+    if (absent && !listpack::create(storage, listpack::Nothing())) return false;
     if (!promote()) {
       if (absent) keyspace_.remove(db_, key_, found_, Event::kNone);
       return false;

@@ -97,7 +97,7 @@ class ListValue {
   List* list() const { return static_cast<List*>(found_->collection()); }
   listpack::View blob() const { return listpack::View(found_->bytes()); }
   bool promote();
-  bool room_in_blob(size_t bytes, size_t elements = 1);
+  bool room_in_blob(size_t bytes, size_t elements = 1) const;
 
   Keyspace& keyspace_;
   const Key key_;

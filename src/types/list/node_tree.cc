@@ -1,5 +1,7 @@
 #include "types/list/node_tree.h"
 
+#include <utility>
+
 #include "base/assert.h"
 #include "base/random.h"
 
@@ -110,16 +112,9 @@ void NodeTree::rotate_up(ListNode* node) {
   ListNode* parent = node->parent;
   ListNode* above = parent->parent;
   link_to(parent, above) = node;
-  ListNode* handed = nullptr;
-  if (parent->left == node) {
-    handed = node->right;
-    parent->left = handed;
-    node->right = parent;
-  } else {
-    handed = node->left;
-    parent->right = handed;
-    node->left = parent;
-  }
+  const bool is_left = parent->left == node;
+  ListNode* const handed = std::exchange(is_left ? node->right : node->left, parent);
+  (is_left ? parent->left : parent->right) = handed;
   if (handed != nullptr) handed->parent = parent;
   parent->parent = node;
   node->parent = above;

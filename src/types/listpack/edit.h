@@ -112,9 +112,8 @@ template <Storage S, Source T>
   char* pack = storage.data();
   const size_t tail = at + removed_bytes;
   if (added_bytes != removed_bytes) memmove(pack + at + added_bytes, pack + tail, old_bytes - tail);
-  char* written = source.write(pack + at);
+  [[maybe_unused]] const char* const written = source.write(pack + at);
   DEBUG_ASSERT(written == pack + at + added_bytes);
-  static_cast<void>(written);
   const size_t count =
       stored == kCountUnknown ? kCountUnknown : stored - removed_count + source.count();
   internal::write_header(pack, new_bytes, count);
@@ -125,10 +124,6 @@ template <Storage S, Source T>
 template <Storage S, Source T>
 [[nodiscard]] bool insert(S& storage, size_t at, const T& source) {  // inserts before offset `at`
   return splice(storage, at, 0, 0, source);
-}
-template <Storage S, Source T>
-[[nodiscard]] bool insert_after(S& storage, size_t at, const T& source) {
-  return insert(storage, View(storage.data()).next(at), source);
 }
 template <Storage S, Source T>
 [[nodiscard]] bool append(S& storage, const T& source) {

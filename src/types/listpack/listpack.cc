@@ -75,20 +75,8 @@ Text text_at(const char* entry) {
 size_t head_bytes(unsigned char first) {
   if (first < 0xc0) return 1;
   if (first < 0xf0) return 2;
-  switch (first) {
-    case kText32:
-      return 5;
-    case kInt16:
-      return 3;
-    case kInt24:
-      return 4;
-    case kInt32:
-      return 5;
-    case kInt64:
-      return 9;
-    default:
-      return 0;
-  }
+  if (first == kText32) return 5;
+  return beyond(internal::kEntryBytes[first], 1);  // An integer has a length of one byte.
 }
 
 }  // namespace
@@ -213,7 +201,7 @@ Value View::read(size_t* at) const {
     *at += 2;  // with a constant, the next read need not wait for this entry's first byte
     return {.integer = first, .is_integer = true};
   }
-  const size_t bytes = internal::kEntryBytes.of[first];
+  const size_t bytes = internal::kEntryBytes[first];
   *at += bytes;
   if (first < 0xc0) return {.bytes = {entry + 1, size_t{first} & 63}};
   if (first < 0xe0) {

@@ -19,6 +19,7 @@
 // first, because every other function REQUIRES a valid listpack. Edits are in edit.h.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -119,32 +120,19 @@ class Run {
 namespace internal {
 // Maps an entry's first byte to the size of the whole entry. The size is 0 for the end marker, and
 // where it depends on the following bytes.
-struct EntryBytes {
-  uint8_t of[256];
-};
-constexpr EntryBytes entry_bytes_table() {
-  EntryBytes table{};
-  for (int first = 0; first < 256; first++) {
-    int bytes = 0;
-    if (first < 0x80)
-      bytes = 2;
-    else if (first < 0xc0)
-      bytes = 1 + (first & 63) + 1;
-    else if (first < 0xe0)
-      bytes = 3;
-    else if (first >= 0xf1 && first <= 0xf3)
-      bytes = first - 0xf0 + 3;
-    else if (first == 0xf4)
-      bytes = 10;
-    table.of[first] = static_cast<uint8_t>(bytes);
-  }
+inline constexpr std::array<uint8_t, 256> kEntryBytes = [] {
+  std::array<uint8_t, 256> table{};
+  for (int first = 0; first < 0x80; first++) table[first] = 2;
+  for (int first = 0x80; first < 0xc0; first++) table[first] = 1 + (first & 63) + 1;
+  for (int first = 0xc0; first < 0xe0; first++) table[first] = 3;
+  for (int first = 0xf1; first <= 0xf3; first++) table[first] = first - 0xf0 + 3;
+  table[0xf4] = 10;
   return table;
-}
-inline constexpr EntryBytes kEntryBytes = entry_bytes_table();
+}();
 
 size_t long_entry_bytes(const char* entry);  // size of an entry whose text has 64 bytes or more
 inline size_t entry_bytes(const char* entry) {
-  const size_t bytes = kEntryBytes.of[static_cast<unsigned char>(entry[0])];
+  const size_t bytes = kEntryBytes[static_cast<unsigned char>(entry[0])];
   return bytes != 0 ? bytes : long_entry_bytes(entry);
 }
 }  // namespace internal

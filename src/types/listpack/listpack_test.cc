@@ -139,7 +139,7 @@ TEST_CASE("random edits follow a vector") {
           break;
         case 5:
           if (index == model.size()) break;
-          REQUIRE(insert_after(storage, at, element));
+          REQUIRE(insert(storage, View(storage.data()).next(at), element));
           model.insert(place + 1, text);
           break;
         case 6: {

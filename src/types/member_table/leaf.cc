@@ -12,15 +12,7 @@ namespace {
 // them.
 constexpr uint32_t kTagsAtOnce = simd::kBytes;
 
-char* put(char* to, Bytes bytes) {
-  if (!bytes.empty()) memcpy(to, bytes.data(), bytes.size());
-  return to + bytes.size();
-}
-
-void store_deadline(char* to, int64_t deadline) {
-  DEBUG_ASSERT(deadline >= 0 && deadline <= kStoredDeadlineMax);
-  memcpy(to, &deadline, MemberLeaf::kDeadlineBytes);  // little endian, as all of src/keyspace
-}
+char* put(char* to, Bytes bytes) { return std::ranges::copy(bytes, to).out; }
 
 int64_t load_deadline(const char* from) {
   int64_t deadline = 0;
@@ -144,9 +136,8 @@ void MemberLeaf::append(uint8_t new_tag, Bytes key, Bytes value, int64_t deadlin
   DEBUG_ASSERT(bytes <= kInlineMemberMax);
   char* to = append_slot(new_tag, bytes, has_deadline ? kDeadline : 0);
   if (has_deadline) {
-    store_deadline(to, deadline);
+    set_deadline(count - 1u, deadline);
     to += kDeadlineBytes;
-    next_expiry_ms = std::min(next_expiry_ms, deadline);
   }
   if (values) *to++ = static_cast<char>(key.size());
   put(put(to, key), value);
@@ -154,14 +145,10 @@ void MemberLeaf::append(uint8_t new_tag, Bytes key, Bytes value, int64_t deadlin
 
 void MemberLeaf::append_outside(uint8_t new_tag, const OutsideMember& where, int64_t deadline) {
   const bool has_deadline = deadline != kNoDeadline;
-  char* to = append_slot(new_tag, outside_record_size(has_deadline),
-                         static_cast<uint16_t>(kOutside | (has_deadline ? kDeadline : 0)));
-  if (has_deadline) {
-    store_deadline(to, deadline);
-    to += kDeadlineBytes;
-    next_expiry_ms = std::min(next_expiry_ms, deadline);
-  }
-  memcpy(to, &where, sizeof(where));
+  append_slot(new_tag, outside_record_size(has_deadline),
+              static_cast<uint16_t>(kOutside | (has_deadline ? kDeadline : 0)));
+  if (has_deadline) set_deadline(count - 1u, deadline);
+  write_outside(count - 1u, where);
 }
 
 void MemberLeaf::append_record_of(const MemberLeaf& other, uint32_t i) {
@@ -228,7 +215,8 @@ void MemberLeaf::set_value(uint32_t i, Bytes value) {
 
 void MemberLeaf::set_deadline(uint32_t i, int64_t deadline) {
   DEBUG_ASSERT(ends()[i] & kDeadline);
-  store_deadline(records() + begin(i), deadline);
+  DEBUG_ASSERT(deadline >= 0 && deadline <= kStoredDeadlineMax);
+  memcpy(records() + begin(i), &deadline, kDeadlineBytes);  // little endian, as all of src/keyspace
   next_expiry_ms = std::min(next_expiry_ms, deadline);
 }
 

@@ -30,6 +30,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 
 #include "base/bytes.h"
@@ -159,9 +160,9 @@ class MemberTable final : public Collection {
   bool free_child(uintptr_t& link, size_t& budget);
   uintptr_t copy_child(uintptr_t link);
   MemberLeaf* copy_leaf(const MemberLeaf& leaf);
-  void for_each_in(uintptr_t link, const Visit& visit) const;
-  size_t expired_in(uintptr_t link, int64_t now_ms) const;
-  MemberLocation at_rank(uintptr_t link, size_t& rank) const;
+  template <typename LeafVisit>
+  static bool any_leaf(uintptr_t link, const LeafVisit& visit, std::optional<int64_t> now_ms = {});
+  MemberLocation at_rank(uintptr_t link, size_t rank) const;
   int64_t reap_in(uintptr_t link, uint64_t prefix, Reaping& reaping);
   int64_t reap_leaf(MemberLeaf* leaf, uint64_t prefix, Reaping& reaping);
 

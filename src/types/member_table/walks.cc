@@ -29,23 +29,33 @@ struct MemberTable::Reaping {
 
 // -- walks
 
-void MemberTable::for_each_in(uintptr_t link, const Visit& visit) const {
+// Calls visit(MemberLeaf&) for each leaf below `link`. Stops and returns true if a call does.
+// With `now_ms`, it skips the nodes in which nothing has expired.
+template <typename LeafVisit>
+bool MemberTable::any_leaf(uintptr_t link, const LeafVisit& visit, std::optional<int64_t> now_ms) {
   const Child child(link);
   if (child.is_node()) {
     Node* const node = child.node();
+    if (now_ms && node->next_expiry_ms >= *now_ms) return false;
     for (uint32_t i = 0; i < node->count();) {
       const Child below(node->slots()[i]);
       i += node->span(below);
-      for_each_in(below.link, visit);
+      if (any_leaf(below.link, visit, now_ms)) return true;
     }
-    return;
+    return false;
   }
-  for (const MemberLeaf* leaf = child.leaf(); leaf != nullptr; leaf = leaf->next) {
-    for (uint32_t i = 0; i < leaf->count; i++) visit(leaf->element(i));
+  for (MemberLeaf* leaf = child.leaf(); leaf != nullptr; leaf = leaf->next) {
+    if (visit(*leaf)) return true;
   }
+  return false;
 }
 
-void MemberTable::for_each(const Visit& visit) const { for_each_in(root_, visit); }
+void MemberTable::for_each(const Visit& visit) const {
+  any_leaf(root_, [&](const MemberLeaf& leaf) {
+    for (uint32_t i = 0; i < leaf.count; i++) visit(leaf.element(i));
+    return false;
+  });
+}
 
 uint64_t MemberTable::scan(uint64_t cursor, size_t count, const Visit& visit) const {
   uint64_t from = cursor << kCursorShift;
@@ -77,25 +87,17 @@ uint64_t MemberTable::scan(uint64_t cursor, size_t count, const Visit& visit) co
 
 uint64_t MemberTable::cursor_of(Bytes key) const { return hash_of(key) >> kCursorShift; }
 
-MemberLocation MemberTable::at_rank(uintptr_t link, size_t& rank) const {
-  const Child child(link);
+MemberLocation MemberTable::at_rank(uintptr_t link, size_t rank) const {
   MemberLocation location;
-  if (child.is_node()) {
-    Node* const node = child.node();
-    for (uint32_t i = 0; i < node->count() && !location;) {
-      const Child below(node->slots()[i]);
-      i += node->span(below);
-      location = at_rank(below.link, rank);
-    }
-    return location;
-  }
-  for (MemberLeaf* leaf = child.leaf(); leaf != nullptr; leaf = leaf->next) {
-    if (rank < leaf->count) {
+  any_leaf(link, [&](MemberLeaf& leaf) {
+    if (rank < leaf.count) {
       const auto i = static_cast<uint32_t>(rank);
-      return {.hash = hash_of(leaf->key(i)), .leaf = leaf, .index = i};
+      location = {.hash = hash_of(leaf.key(i)), .leaf = &leaf, .index = i};
+      return true;
     }
-    rank -= leaf->count;
-  }
+    rank -= leaf.count;
+    return false;
+  });
   return location;
 }
 
@@ -108,11 +110,9 @@ MemberLocation MemberTable::random() const {
     size_t count = 0;
     for (const MemberLeaf* each = leaf; each != nullptr; each = each->next) count += each->count;
     if (fast_random() % (kMargin * elements_) >= uint64_t{count} << leaf->depth) continue;
-    size_t rank = fast_random() % count;
-    return at_rank(Child(leaf).link, rank);
+    return at_rank(Child(leaf).link, fast_random() % count);
   }
-  size_t rank = fast_random() % elements_;  // hashes that collide: slow but right
-  return at_rank(root_, rank);
+  return at_rank(root_, fast_random() % elements_);  // hashes that collide: slow but right
 }
 
 // -- Operations on the whole table.
@@ -146,27 +146,14 @@ bool MemberTable::free_child(uintptr_t& link, size_t& budget) {
 }
 
 size_t MemberTable::living(int64_t now_ms) const {
-  return next_expiry_ms() >= now_ms ? elements_ : elements_ - expired_in(root_, now_ms);
-}
-
-size_t MemberTable::expired_in(uintptr_t link, int64_t now_ms) const {
-  const Child child(link);
   size_t expired = 0;
-  if (child.is_node()) {
-    Node* const node = child.node();
-    if (node->next_expiry_ms >= now_ms) return 0;
-    for (uint32_t i = 0; i < node->count();) {
-      const Child below(node->slots()[i]);
-      i += node->span(below);
-      expired += expired_in(below.link, now_ms);
-    }
-    return expired;
-  }
-  for (const MemberLeaf* leaf = child.leaf(); leaf != nullptr; leaf = leaf->next) {
-    if (leaf->next_expiry_ms >= now_ms) continue;
-    for (uint32_t i = 0; i < leaf->count; i++) expired += leaf->deadline_ms(i) < now_ms;
-  }
-  return expired;
+  const auto count_expired = [&](const MemberLeaf& leaf) {
+    if (leaf.next_expiry_ms >= now_ms) return false;
+    for (uint32_t i = 0; i < leaf.count; i++) expired += leaf.deadline_ms(i) < now_ms;
+    return false;
+  };
+  if (next_expiry_ms() < now_ms) any_leaf(root_, count_expired, now_ms);
+  return elements_ - expired;
 }
 
 MemberLocation MemberTable::try_random_living(int64_t now_ms) const {

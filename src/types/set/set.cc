@@ -24,13 +24,7 @@ Element element_of(const SetText& text) {
 
 // An intset takes integers only, and knows them only when they are marked.
 SetText typed(const SetText& member) {
-  if (member.is_integer || !may_be_integer(member.bytes)) return member;
-  SetText text = member;
-  if (const std::optional<int64_t> integer = parse_int(member.bytes)) {
-    text.integer = *integer;
-    text.is_integer = true;
-  }
-  return text;
+  return member.is_integer ? member : SetText::parse(member.bytes);
 }
 
 bool fits_listpack(const SetText& member, const SetLimits& limits) {
@@ -56,32 +50,31 @@ bool is_in_listpack(const char* pack, const Element& element) {
   return view.find(element, view.first(), 0) != listpack::kNone;
 }
 
-// What came of adding a member to a pack; kFull: it needs another form.
-enum class Packed : uint8_t { kAdded, kPresent, kFull, kNoMemory };
-
+// These two return nullopt if the member needs another form.
 template <listpack::Storage S>
-Packed add_to_intset(S& storage, const SetText& text, const SetLimits& limits) {
+std::optional<SetEdit::Add> add_to_intset(S& storage, const SetText& text,
+                                          const SetLimits& limits) {
   const SetText member = typed(text);
-  if (!member.is_integer) return Packed::kFull;
+  if (!member.is_integer) return std::nullopt;
   const intset::IntsetView view(storage.data());
   const intset::SearchResult location = view.find(member.integer);
-  if (location.found) return Packed::kPresent;
-  if (view.count() >= std::min(limits.intset_entries, kIntsetMax)) return Packed::kFull;
-  return insert(storage, location, member.integer) ? Packed::kAdded : Packed::kNoMemory;
+  if (location.found) return SetEdit::Add::kPresent;
+  if (view.count() >= std::min(limits.intset_entries, kIntsetMax)) return std::nullopt;
+  return insert(storage, location, member.integer) ? SetEdit::Add::kAdded : SetEdit::Add::kNoMemory;
 }
 
 // is_new(element) says whether a listpack lacks the member.
 template <listpack::Storage S, typename IsNew>
-Packed add_to_pack(S& storage, Form form, const SetText& member, const SetLimits& limits,
-                   const IsNew& is_new) {
+std::optional<SetEdit::Add> add_to_pack(S& storage, Form form, const SetText& member,
+                                        const SetLimits& limits, const IsNew& is_new) {
   if (form == Form::kIntset) return add_to_intset(storage, member, limits);
   const listpack::View view(storage.data());
   const Element element = element_of(member);
-  if (!is_new(element)) return Packed::kPresent;
+  if (!is_new(element)) return SetEdit::Add::kPresent;
   if (!fits_listpack(member, limits) || view.count() >= limits.listpack_entries ||
       view.bytes() + element.bytes() > listpack::kBytesMax)
-    return Packed::kFull;
-  return append(storage, element) ? Packed::kAdded : Packed::kNoMemory;
+    return std::nullopt;
+  return append(storage, element) ? SetEdit::Add::kAdded : SetEdit::Add::kNoMemory;
 }
 
 template <listpack::Storage S>
@@ -111,20 +104,26 @@ Encoding encoding_of(Form form) {
 }
 
 SetContent content_of(const Entry& entry) {
-  SetContent content;
-  if (const Collection* collection = entry.collection()) {
-    content.form = Form::kTable;
-    content.table = static_cast<const MemberTable*>(collection);
-    return content;
-  }
-  content.form = pack_form(entry);
-  content.pack = entry.bytes().data();
-  return content;
+  if (const Collection* collection = entry.collection())
+    return {.form = Form::kTable, .table = static_cast<const MemberTable*>(collection)};
+  return {.form = pack_form(entry), .pack = entry.bytes().data()};
 }
 
 size_t pack_size(const SetContent& content) {
   return content.form == Form::kIntset ? intset::IntsetView(content.pack).count()
                                        : listpack::View(content.pack).count();
+}
+
+// Draws one of the pack's `count` members. Sets `*at` to its index or offset, as in SetEdit::Drawn.
+SetMember draw_from_pack(const SetContent& content, size_t count, size_t* at) {
+  *at = fast_random() % count;
+  if (content.form == Form::kIntset) {
+    const int64_t integer = intset::IntsetView(content.pack).at(static_cast<uint32_t>(*at));
+    return {{.integer = integer, .is_integer = true}};
+  }
+  const listpack::View view(content.pack);
+  *at = view.at(static_cast<int64_t>(*at));
+  return {view.get(*at)};
 }
 
 }  // namespace
@@ -143,15 +142,10 @@ size_t SetView::living() const {
 }
 
 bool SetView::contains(const SetText& member) const {
-  switch (content_.form) {
-    case Form::kIntset: {
-      const SetText integer = typed(member);
-      return integer.is_integer && intset::IntsetView(content_.pack).find(integer.integer).found;
-    }
-    case Form::kListpack:
-      return is_in_listpack(content_.pack, element_of(member));
-    case Form::kTable:
-      break;
+  if (content_.form == Form::kListpack) return is_in_listpack(content_.pack, element_of(member));
+  if (content_.form == Form::kIntset) {
+    const SetText integer = typed(member);
+    return integer.is_integer && intset::IntsetView(content_.pack).find(integer.integer).found;
   }
   char digits[kIntTextMax];
   const MemberLocation location = content_.table->find(member.text(digits));
@@ -173,23 +167,8 @@ std::optional<SetMember> SetView::random() const {
 }
 
 std::optional<SetMember> SetView::try_random() const {
-  SetMember member;
-  switch (content_.form) {
-    case Form::kIntset: {
-      const intset::IntsetView view(content_.pack);
-      member.is_integer = true;
-      member.integer = view.at(static_cast<uint32_t>(fast_random() % view.count()));
-      return member;
-    }
-    case Form::kListpack: {
-      const listpack::View view(content_.pack);
-      const size_t at = view.at(static_cast<int64_t>(fast_random() % view.count()));
-      static_cast<SetText&>(member) = view.get(at);
-      return member;
-    }
-    case Form::kTable:
-      break;
-  }
+  size_t at = 0;
+  if (content_.table == nullptr) return draw_from_pack(content_, pack_size(content_), &at);
   const MemberLocation location = content_.table->try_random_living(now_ms_);
   if (!location) return std::nullopt;
   return member_of(*location);
@@ -235,16 +214,13 @@ bool SetBuilder::add(const SetText& member) {
   if (!started_) return start(member);
   if (form_ != Form::kTable) {
     const auto is_new = [&](const Element& element) { return is_new_in_listpack(member, element); };
-    const Packed packed = add_to_pack(buffer_, form_, member, limits_, is_new);
-    if (packed != Packed::kFull) return packed == Packed::kAdded;
+    if (const auto done = add_to_pack(buffer_, form_, member, limits_, is_new))
+      return done == SetEdit::Add::kAdded;
     grow(member);
     return add(member);
   }
   char digits[kIntTextMax];
-  const Bytes text = member.text(digits);
-  const MemberLocation location = table_->find(text);
-  if (!location) table_->insert(location, text);
-  return !location;
+  return add(member.text(digits), kNoDeadline);
 }
 
 bool SetBuilder::add(Bytes member, int64_t deadline_ms) {
@@ -327,10 +303,7 @@ void SetBuilder::clear() {
 size_t SetBuilder::size() const { return started_ ? view().size() : 0; }
 
 Value SetBuilder::value() const {
-  Value value;
-  value.type = Type::kSet;
-  value.encoding = encoding_of(form_);
-  value.collection = table_;
+  Value value{.type = Type::kSet, .encoding = encoding_of(form_), .collection = table_};
   if (form_ == Form::kIntset) value.bytes = intset::IntsetView(buffer_.data()).all();
   if (form_ == Form::kListpack) value.bytes = listpack::View(buffer_.data()).pack();
   return value;
@@ -383,16 +356,8 @@ SetEdit::Add SetEdit::add(Bytes member) {
   const Encoding encoding = found_->encoding();
   listpack::EntryBlob blob(keyspace_, db_, key_, found_, Type::kSet, encoding);
   const auto is_new = [&](const Element& element) { return !is_in_listpack(blob.data(), element); };
-  switch (add_to_pack(blob, pack_form(*found_.entry), text, limits_, is_new)) {
-    case Packed::kAdded:
-      return Add::kAdded;
-    case Packed::kPresent:
-      return Add::kPresent;
-    case Packed::kNoMemory:
-      return Add::kNoMemory;
-    case Packed::kFull:
-      break;
-  }
+  if (const auto done = add_to_pack(blob, pack_form(*found_.entry), text, limits_, is_new))
+    return *done;
   SetBuilder grown(keyspace_.heap(), limits_);
   grown.copy_pack(view().content());
   ASSERT(grown.add(text));
@@ -401,10 +366,14 @@ SetEdit::Add SetEdit::add(Bytes member) {
 
 void SetEdit::expect(size_t members) {
   if (table_ != nullptr || members <= entries_max(pack_form(*found_.entry), limits_)) return;
+  static_cast<void>(promote());  // without memory it stays a pack
+}
+
+bool SetEdit::promote() {
   SetBuilder table(keyspace_.heap(), limits_);
   table.copy_pack(view().content());
   table.make_table();
-  static_cast<void>(reform(table));  // without memory it stays a pack
+  return reform(table);
 }
 
 bool SetEdit::reform(SetBuilder& builder) {
@@ -442,22 +411,13 @@ std::optional<SetEdit::Drawn> SetEdit::draw() const {
     drawn.location = table_->random_living(keyspace_.now_ms());
     if (!drawn.location) return std::nullopt;
     const TableMember element = *drawn.location;
-    drawn.member.bytes = element.key;
-    drawn.member.deadline_ms = element.deadline_ms;
+    drawn.member = {set_text(element.key), element.deadline_ms};
     return drawn;
   }
   const SetContent content = content_of(*found_.entry);
   const size_t count = pack_size(content);
   if (count == 0) return std::nullopt;
-  drawn.at = fast_random() % count;
-  if (content.form == Form::kIntset) {
-    drawn.member.is_integer = true;
-    drawn.member.integer = intset::IntsetView(content.pack).at(static_cast<uint32_t>(drawn.at));
-    return drawn;
-  }
-  const listpack::View view(content.pack);
-  drawn.at = view.at(static_cast<int64_t>(drawn.at));
-  static_cast<SetText&>(drawn.member) = view.get(drawn.at);
+  drawn.member = draw_from_pack(content, count, &drawn.at);
   return drawn;
 }
 
@@ -474,10 +434,7 @@ void SetEdit::erase(const Drawn& drawn) {
 bool SetEdit::set_deadline(Bytes member, int64_t deadline_ms) {
   if (table_ == nullptr) {
     if (deadline_ms == kNoDeadline) return true;
-    SetBuilder table(keyspace_.heap(), limits_);
-    table.copy_pack(view().content());
-    table.make_table();
-    if (!reform(table)) return false;
+    if (!promote()) return false;
   }
   const MemberLocation location = table_->find(member);
   ASSERT(location && location.deadline_ms() >= keyspace_.now_ms());

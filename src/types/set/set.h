@@ -31,11 +31,7 @@ namespace cobnut {
 // may be an integer (from an intset or a listpack) or text (from a MemberTable or a request). All
 // functions here accept both.
 using SetText = listpack::Value;
-inline SetText set_text(Bytes text) {
-  SetText value;
-  value.bytes = text;
-  return value;
-}
+inline SetText set_text(Bytes text) { return {.bytes = text}; }
 struct SetMember : SetText {
   int64_t deadline_ms = kNoDeadline;  // expiry time, in Unix ms
 };
@@ -135,10 +131,7 @@ class SetView {
 
  private:
   static SetMember member_of(const TableMember& element) {
-    SetMember member;
-    member.bytes = element.key;
-    member.deadline_ms = element.deadline_ms;
-    return member;
+    return {set_text(element.key), element.deadline_ms};
   }
 
   SetContent content_;
@@ -155,10 +148,6 @@ struct SetLimits {
 // Scratch storage for an intset or a listpack that is being built. A short one stays on the stack.
 class SetBuffer {
  public:
-  SetBuffer() = default;
-  SetBuffer(const SetBuffer&) = delete;
-  SetBuffer& operator=(const SetBuffer&) = delete;
-
   char* data() { return grown_ ? grown_.get() : inline_; }
   const char* data() const { return grown_ ? grown_.get() : inline_; }
   bool resize(size_t bytes);
@@ -291,6 +280,7 @@ class SetEdit {
   void erase(const Drawn& drawn);
   Add add_in_table(Bytes member);
   bool reform(SetBuilder& builder);
+  bool promote();
   void keep_only(SetBuilder& kept);
 
   Keyspace& keyspace_;

@@ -17,18 +17,11 @@ void ConsumerGroup::destroy(AccountedCollection& memory, ConsumerGroup* group) {
   free_named(memory, group);
 }
 
-Consumer* ConsumerGroup::find_consumer(Bytes name) const {
-  Consumer** found = consumers_.find(name);
-  return found != nullptr ? *found : nullptr;
-}
-
 Consumer* ConsumerGroup::create_consumer(AccountedCollection& memory, Bytes name, int64_t seen_ms) {
   auto* consumer = make_named<Consumer>(memory, name);
   consumer->name_bytes_ = static_cast<uint32_t>(name.size());
   consumer->seen_ms = std::max<int64_t>(seen_ms, 0);
-  bool inserted = false;
-  consumers_.insert(memory, consumer, &inserted);
-  ASSERT(inserted);
+  ASSERT(consumers_.insert(memory, consumer));
   return consumer;
 }
 

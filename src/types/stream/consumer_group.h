@@ -58,7 +58,7 @@ class ConsumerGroup {
   int64_t entries_read = kUnknown;
 
   const Consumers& consumers() const { return consumers_; }
-  Consumer* find_consumer(Bytes name) const;
+  Consumer* find_consumer(Bytes name) const { return object_named(consumers_, name); }
   // REQUIRES: the group has no consumer with this name.
   Consumer* create_consumer(AccountedCollection& memory, Bytes name, int64_t seen_ms);
   // Removes the consumer and its pending entries. Returns the number of those entries.

@@ -28,10 +28,14 @@ void free_named(AccountedCollection& memory, T* named) {
 // An OrderedTree ordering that compares objects by the bytes of their names.
 template <typename Named>
 struct NameOrder {
-  using Key = Named*;
-  using Probe = Bytes;
-  static Key key(Named* const& record) { return record; }
-  static Probe probe(Named* const& key) { return key->name(); }
+  static Named* key(Named* record) { return record; }
+  static Bytes probe(Named* key) { return key->name(); }
 };
+
+// Returns the object with this name in a tree that has a NameOrder, or nullptr.
+auto* object_named(const auto& tree, Bytes name) {
+  const auto* const found = tree.find(name);
+  return found != nullptr ? *found : nullptr;
+}
 
 }  // namespace cobnut

@@ -9,25 +9,26 @@
 // are inserted in order fill their leaves completely. Every call that changes the tree must pass
 // the same collection as `memory`. Any change invalidates all cursors and Record pointers.
 //
-// `Order` defines the types Key and Probe, and the static functions Key key(const Record&) and
-// Probe probe(const Key&). Searches compare Probes with < and ==.
+// `Order` defines the static functions Key key(const Record&) and Probe probe(const Key&), for any
+// types Key and Probe. Searches compare Probes with < and ==.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <cstring>
 #include <type_traits>
+#include <utility>
 
 #include "base/assert.h"
 #include "types/stream/accounted.h"
+#include "types/stream/stream_id.h"
 
 namespace cobnut {
 
 template <typename Record, typename Order, size_t kNodeBytes = 1024>
 class OrderedTree {
   static_assert(std::is_trivially_copyable_v<Record>);
-  using Key = typename Order::Key;
-  using Probe = typename Order::Probe;
+  using Key = decltype(Order::key(std::declval<const Record&>()));
+  using Probe = decltype(Order::probe(std::declval<const Key&>()));
 
   struct Node {
     uint16_t count;
@@ -37,7 +38,6 @@ class OrderedTree {
     Leaf* previous;
     Leaf* next;
     Record* records() { return reinterpret_cast<Record*>(this + 1); }
-    const Record* records() const { return reinterpret_cast<const Record*>(this + 1); }
   };
   struct Child {
     Key key;
@@ -46,7 +46,6 @@ class OrderedTree {
   struct Inner : Node {
     uint64_t unused;
     Child* children() { return reinterpret_cast<Child*>(this + 1); }
-    const Child* children() const { return reinterpret_cast<const Child*>(this + 1); }
   };
   static_assert(sizeof(Leaf) % alignof(Record) == 0 && sizeof(Inner) % alignof(Child) == 0);
 
@@ -90,8 +89,7 @@ class OrderedTree {
 
   Record* find(Probe probe) const {
     Cursor cursor = lower_bound(probe);
-    if (!cursor || !(Order::probe(Order::key(*cursor)) == probe)) return nullptr;
-    return &*cursor;
+    return cursor && probe_of(*cursor) == probe ? &*cursor : nullptr;
   }
   Cursor first() const {
     if (root_ == nullptr) return {};
@@ -117,27 +115,22 @@ class OrderedTree {
     if (root_ == nullptr) return {};
     Leaf* found = leaf_of(probe);
     const size_t index = lower_index(found, probe);
-    if (index < found->count && Order::probe(Order::key(found->records()[index])) == probe)
-      return {found, index};
-    if (index > 0) return {found, index - 1};
-    return found->previous != nullptr ? Cursor(found->previous, found->previous->count - 1u)
-                                      : Cursor();
+    Cursor cursor(found, index);
+    if (!has_at(found, index, probe)) cursor.previous();
+    return cursor;
   }
 
-  // Inserts the record, and returns the stored copy. If the key exists already, it stores nothing
-  // and returns the existing record.
-  Record* insert(AccountedCollection& memory, const Record& record, bool* inserted = nullptr) {
+  // Inserts the record. Returns false, and stores nothing, if its key exists already.
+  bool insert(AccountedCollection& memory, const Record& record) {
     const size_t before = size_;
     if (root_ == nullptr) {
       root_ = new_leaf(memory, kLeafMin);
     } else if (height_ == 0 && root_->count == root_->capacity && root_->capacity < kLeafMax) {
       grow_root(memory);
     }
-    Child split{};
-    Record* stored = insert_into(memory, root_, height_, true, record, &split);
+    const Child split = insert_into(memory, root_, height_, true, record);
     if (split.node != nullptr) add_root(memory, split);
-    if (inserted != nullptr) *inserted = size_ != before;
-    return stored;
+    return size_ != before;
   }
 
   bool erase(AccountedCollection& memory, Probe probe) {
@@ -176,10 +169,13 @@ class OrderedTree {
   }
 
  private:
-  static constexpr size_t kLeafMin = kLeafMax < 4 ? kLeafMax : std::min<size_t>(kLeafMax, 2);
+  static constexpr size_t kLeafMin = 2;
 
   static Leaf* leaf(Node* node) { return static_cast<Leaf*>(node); }
   static Inner* inner(Node* node) { return static_cast<Inner*>(node); }
+  static Record* items(Leaf* in) { return in->records(); }
+  static Child* items(Inner* in) { return in->children(); }
+  static Probe probe_of(const Record& record) { return Order::probe(Order::key(record)); }
   // Returns the allocation size of a leaf. A leaf of full capacity takes kNodeBytes. The
   // capacity of a smaller leaf is a power of two.
   static size_t leaf_bytes(size_t capacity) {
@@ -212,30 +208,17 @@ class OrderedTree {
     nodes_--;
   }
 
-  static size_t lower_index(const Leaf* in, Probe probe) {
-    const Record* records = in->records();
-    size_t low = 0, high = in->count;
-    while (low < high) {
-      const size_t middle = (low + high) / 2;
-      if (Order::probe(Order::key(records[middle])) < probe)
-        low = middle + 1;
-      else
-        high = middle;
-    }
-    return low;
+  static size_t lower_index(Leaf* in, Probe probe) {
+    const auto is_before = [&](const Record& record) { return probe_of(record) < probe; };
+    return std::partition_point(items(in), items(in) + in->count, is_before) - items(in);
+  }
+  static bool has_at(Leaf* in, size_t index, Probe probe) {
+    return index < in->count && probe_of(items(in)[index]) == probe;
   }
   // Returns the index of the last child whose first key is <= probe, or 0 if there is none.
-  static size_t child_index(const Inner* in, Probe probe) {
-    const Child* children = in->children();
-    size_t low = 1, high = in->count;
-    while (low < high) {
-      const size_t middle = (low + high) / 2;
-      if (probe < Order::probe(children[middle].key))
-        high = middle;
-      else
-        low = middle + 1;
-    }
-    return low - 1;
+  static size_t child_index(Inner* in, Probe probe) {
+    const auto is_reached = [&](const Child& child) { return !(probe < Order::probe(child.key)); };
+    return std::partition_point(items(in) + 1, items(in) + in->count, is_reached) - items(in) - 1;
   }
   Leaf* leaf_of(Probe probe) const {
     Node* node = root_;
@@ -260,90 +243,78 @@ class OrderedTree {
     height_++;
   }
 
-  template <typename T>
-  static void open_gap(T* items, size_t at, size_t count) {
-    memmove(static_cast<void*>(items + at + 1), items + at, (count - at) * sizeof(T));
+  // These four work on the records of leaves, or on the children of inner nodes.
+  static void insert_item(auto* in, size_t at, const auto& item) {
+    std::copy_backward(items(in) + at, items(in) + in->count, items(in) + in->count + 1);
+    items(in)[at] = item;
+    in->count++;
   }
-  template <typename T>
-  static void close_gap(T* items, size_t at, size_t count) {
-    memmove(static_cast<void*>(items + at), items + at + 1, (count - at - 1) * sizeof(T));
+  static void erase_item(auto* in, size_t at) {
+    std::copy(items(in) + at + 1, items(in) + in->count, items(in) + at);
+    in->count--;
+  }
+  // Moves the items from `first` on to the end of another node.
+  static void move_items(auto* from, size_t first, auto* to) {
+    std::copy(items(from) + first, items(from) + from->count, items(to) + to->count);
+    to->count = static_cast<uint16_t>(to->count + from->count - first);
+    from->count = static_cast<uint16_t>(first);
+  }
+  // Divides a full node and the new item between that node and the empty `right`. Records mostly
+  // arrive in order, so the node stays full if the new item is the last of the whole tree.
+  static void split_for(auto* in, auto* right, bool rightmost, size_t at, const auto& item) {
+    const size_t kept = rightmost && at == in->count ? in->count : in->count / 2;
+    move_items(in, kept, right);
+    const bool goes_right = at > kept || kept == in->capacity;
+    goes_right ? insert_item(right, at - kept, item) : insert_item(in, at, item);
   }
 
-  Record* insert_into(AccountedCollection& memory, Node* node, int level, bool rightmost,
-                      const Record& record, Child* split) {
-    if (level == 0) return insert_into_leaf(memory, leaf(node), record, split);
+  // These three return the new right neighbour of their node, or an empty Child without a split.
+  Child insert_into(AccountedCollection& memory, Node* node, int level, bool rightmost,
+                    const Record& record) {
+    if (level == 0) return insert_into_leaf(memory, leaf(node), record);
     Inner* in = inner(node);
-    const size_t at = child_index(in, Order::probe(Order::key(record)));
-    Child child_split{};
+    const size_t at = child_index(in, probe_of(record));
     const bool last = rightmost && at + 1 == in->count;
-    Record* stored =
-        insert_into(memory, in->children()[at].node, level - 1, last, record, &child_split);
+    const Child split = insert_into(memory, in->children()[at].node, level - 1, last, record);
     in->children()[at].key = first_key(in->children()[at].node, level - 1);
-    if (child_split.node != nullptr) add_child(memory, in, at + 1, rightmost, child_split, split);
-    return stored;
+    return split.node != nullptr ? add_child(memory, in, at + 1, rightmost, split) : split;
   }
 
-  Record* insert_into_leaf(AccountedCollection& memory, Leaf* in, const Record& record,
-                           Child* split) {
-    const Probe probe = Order::probe(Order::key(record));
-    size_t at = lower_index(in, probe);
-    if (at < in->count && Order::probe(Order::key(in->records()[at])) == probe)
-      return &in->records()[at];
-    if (in->count == in->capacity) {
-      // Records mostly arrive in order, so a full leaf stays full if the new record is the last of
-      // the whole tree.
-      const size_t kept = at == in->count && in->next == nullptr ? in->count : in->count / 2;
-      Leaf* right = new_leaf(memory, kLeafMax);
-      right->count = static_cast<uint16_t>(in->count - kept);
-      memcpy(static_cast<void*>(right->records()), in->records() + kept,
-             right->count * sizeof(Record));
-      in->count = static_cast<uint16_t>(kept);
-      right->previous = in;
-      right->next = in->next;
-      if (right->next != nullptr) right->next->previous = right;
-      in->next = right;
-      split->node = right;
-      if (at > kept || kept == in->capacity) {
-        at -= kept;
-        in = right;
-      }
-    }
-    open_gap(in->records(), at, in->count);
-    in->records()[at] = record;
-    in->count++;
+  Child insert_into_leaf(AccountedCollection& memory, Leaf* in, const Record& record) {
+    const Probe probe = probe_of(record);
+    const size_t at = lower_index(in, probe);
+    if (has_at(in, at, probe)) return {};
     size_++;
-    if (split->node != nullptr) split->key = first_key(split->node, 0);
-    return &in->records()[at];
+    if (in->count < in->capacity) {
+      insert_item(in, at, record);
+      return {};
+    }
+    Leaf* right = new_leaf(memory, kLeafMax);
+    split_for(in, right, in->next == nullptr, at, record);
+    right->previous = in;
+    right->next = in->next;
+    if (right->next != nullptr) right->next->previous = right;
+    in->next = right;
+    return {first_key(right, 0), right};
   }
 
-  void add_child(AccountedCollection& memory, Inner* in, size_t at, bool rightmost,
-                 const Child& child, Child* split) {
-    if (in->count == kInnerMax) {
-      const size_t kept = rightmost && at == in->count ? in->count : in->count / 2;
-      Inner* right = new_inner(memory);
-      right->count = static_cast<uint16_t>(in->count - kept);
-      memcpy(static_cast<void*>(right->children()), in->children() + kept,
-             right->count * sizeof(Child));
-      in->count = static_cast<uint16_t>(kept);
-      split->node = right;
-      if (at > kept || kept == kInnerMax) {
-        at -= kept;
-        in = right;
-      }
+  Child add_child(AccountedCollection& memory, Inner* in, size_t at, bool rightmost,
+                  const Child& child) {
+    if (in->count < kInnerMax) {
+      insert_item(in, at, child);
+      return {};
     }
-    open_gap(in->children(), at, in->count);
-    in->children()[at] = child;
-    in->count++;
-    if (split->node != nullptr) split->key = inner(split->node)->children()[0].key;
+    Inner* right = new_inner(memory);
+    split_for(in, right, rightmost, at, child);
+    return {right->children()[0].key, right};
   }
 
   bool erase_from(AccountedCollection& memory, Node* node, int level, Probe probe) {
     if (level == 0) {
       Leaf* in = leaf(node);
       const size_t at = lower_index(in, probe);
-      if (at == in->count || !(Order::probe(Order::key(in->records()[at])) == probe)) return false;
-      close_gap(in->records(), at, in->count);
-      in->count--;
+      if (!has_at(in, at, probe)) return false;
+      erase_item(in, at);
       return true;
     }
     Inner* in = inner(node);
@@ -352,8 +323,7 @@ class OrderedTree {
     if (!erase_from(memory, child.node, level - 1, probe)) return false;
     if (child.node->count == 0) {
       level == 1 ? free_leaf(memory, leaf(child.node)) : free_inner(memory, child.node);
-      close_gap(in->children(), at, in->count);
-      in->count--;
+      erase_item(in, at);
       return true;
     }
     child.key = first_key(child.node, level - 1);
@@ -370,17 +340,9 @@ class OrderedTree {
     Node* left = in->children()[at].node;
     Node* right = in->children()[at + 1].node;
     if (static_cast<size_t>(left->count + right->count) * 4 > child_max(level) * 3) return false;
-    if (level == 1) {
-      memcpy(static_cast<void*>(leaf(left)->records() + left->count), leaf(right)->records(),
-             right->count * sizeof(Record));
-    } else {
-      memcpy(static_cast<void*>(inner(left)->children() + left->count), inner(right)->children(),
-             right->count * sizeof(Child));
-    }
-    left->count = static_cast<uint16_t>(left->count + right->count);
+    level == 1 ? move_items(leaf(right), 0, leaf(left)) : move_items(inner(right), 0, inner(left));
     level == 1 ? free_leaf(memory, leaf(right)) : free_inner(memory, right);
-    close_gap(in->children(), at + 1, in->count);
-    in->count--;
+    erase_item(in, at + 1);
     return true;
   }
 
@@ -405,12 +367,16 @@ class OrderedTree {
 // An OrderedTree ordering for records that are their own keys.
 template <typename Record>
 struct NaturalOrder {
-  using Key = Record;
-  using Probe = Record;
-  static Key key(const Record& record) { return record; }
-  static Probe probe(const Key& key) { return key; }
+  static Record key(const Record& record) { return record; }
+  static Record probe(const Record& key) { return key; }
 };
 template <typename Record>
 using OrderedSet = OrderedTree<Record, NaturalOrder<Record>>;
+
+// An OrderedTree ordering for records that stand for the ids from their field `first` on.
+struct FirstIdOrder {
+  static StreamId key(const auto& record) { return record.first; }
+  static StreamId probe(StreamId key) { return key; }
+};
 
 }  // namespace cobnut

@@ -17,10 +17,8 @@ struct Item {
   uint64_t value;
 };
 struct IdOrder {
-  using Key = StreamId;
-  using Probe = StreamId;
-  static Key key(const Item& item) { return item.id; }
-  static Probe probe(const Key& key) { return key; }
+  static StreamId key(const Item& item) { return item.id; }
+  static StreamId probe(StreamId key) { return key; }
 };
 using Small = OrderedTree<Item, IdOrder, 128>;  // 4 items a leaf, 4 children a node
 
@@ -70,11 +68,10 @@ TEST_CASE("ordered tree: random operations against std::map, growing and shrinki
         const StreamId id{random() % range, random() % 3};
         const bool growing = (step / 5000) % 2 == 0;
         if (random() % 10 < (growing ? 7 : 3)) {
-          bool inserted = false;
-          const Item* stored = tree.insert(memory, {id, random()}, &inserted);
-          REQUIRE(stored->id == id);
-          REQUIRE(inserted == model.emplace(id, stored->value).second);
-          REQUIRE(stored->value == model[id]);
+          const uint64_t value = random();
+          REQUIRE(tree.insert(memory, {id, value}) == model.emplace(id, value).second);
+          REQUIRE(tree.find(id)->id == id);
+          REQUIRE(tree.find(id)->value == model[id]);
         } else {
           REQUIRE(tree.erase(memory, id) == (model.erase(id) == 1));
         }

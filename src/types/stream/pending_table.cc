@@ -1,6 +1,7 @@
 #include "types/stream/pending_table.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace cobnut {
 namespace {
@@ -50,16 +51,10 @@ PendingTable::Columns PendingTable::row_at(const char* data, size_t row) {
 
 // The first row that is not below; the number of rows: all are.
 size_t PendingTable::lower_row(const char* data, StreamId id) {
-  size_t low = 0, high = header(data).count;
-  if (id_at(data, high - 1) < id) return high;  // fast path for ids that arrive in order
-  while (low < high) {
-    const size_t middle = (low + high) / 2;
-    if (id_at(data, middle) < id)
-      low = middle + 1;
-    else
-      high = middle;
-  }
-  return low;
+  const size_t rows = header(data).count;
+  if (id_at(data, rows - 1) < id) return rows;  // fast path for ids that arrive in order
+  const auto is_below = [&](size_t row) { return id_at(data, row) < id; };
+  return *std::ranges::partition_point(std::views::iota(size_t{0}, rows), is_below);
 }
 
 bool PendingTable::fits(const LeafHeader& leaf, const Columns& row) {

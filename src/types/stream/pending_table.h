@@ -60,13 +60,7 @@ class PendingTable {
     uint64_t least[kColumns];  // base value of each column; rows store differences from it
   };
   static_assert(sizeof(LeafHeader) == 56);
-  struct LeafOrder {
-    using Key = StreamId;
-    using Probe = StreamId;
-    static Key key(const Leaf& leaf) { return leaf.first; }
-    static Probe probe(const Key& key) { return key; }
-  };
-  using Leaves = OrderedTree<Leaf, LeafOrder>;
+  using Leaves = OrderedTree<Leaf, FirstIdOrder>;
 
  public:
   static constexpr size_t kRowsMax = 64;

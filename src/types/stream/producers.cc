@@ -35,11 +35,6 @@ int64_t Producers::next_expiry_ms() const {
   return by_expiry_.empty() ? INT64_MAX : by_expiry_.first()->ms;
 }
 
-Producers::Producer* Producers::find_producer(Bytes name) const {
-  Producer** const found = by_name_.find(name);
-  return found != nullptr ? *found : nullptr;
-}
-
 Producers::Counts Producers::tracked(int64_t now_ms) const {
   Counts counts{by_name_.size(), stored_iids_};
   for (auto at = by_expiry_.first(); at && at->ms < now_ms; at.next()) {
@@ -51,7 +46,7 @@ Producers::Counts Producers::tracked(int64_t now_ms) const {
 }
 
 std::optional<StreamId> Producers::find(MessageName message, int64_t now_ms) const {
-  const Producer* const producer = find_producer(message.producer);
+  const Producer* const producer = object_named(by_name_, message.producer);
   Iid** const found = producer != nullptr ? producer->iids.find(message.iid) : nullptr;
   if (found == nullptr) return std::nullopt;
   for (const Iid* iid = producer->oldest; expiry_ms(*iid) < now_ms; iid = iid->newer) {
@@ -61,7 +56,7 @@ std::optional<StreamId> Producers::find(MessageName message, int64_t now_ms) con
 }
 
 void Producers::add(AccountedCollection& memory, MessageName message, StreamId entry) {
-  Producer* producer = find_producer(message.producer);
+  Producer* producer = object_named(by_name_, message.producer);
   while (producer != nullptr && (producer->iids.size() >= static_cast<size_t>(limits.iids) ||
                                  producer->iids.find(message.iid) != nullptr))
     producer = drop_oldest(memory, producer);

@@ -88,7 +88,6 @@ class Producers {
 
   int64_t expiry_ms(const Iid& iid) const;
   Expiry expiry_of(Producer* producer) const { return {expiry_ms(*producer->oldest), producer}; }
-  Producer* find_producer(Bytes name) const;
   // Frees the producer's oldest iid. Returns the producer, or nullptr if that was its last iid and
   // the producer was freed too.
   Producer* drop_oldest(AccountedCollection& memory, Producer* producer);

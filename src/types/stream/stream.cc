@@ -317,11 +317,6 @@ bool StreamValue::Reader::next(StreamEntry* entry) & {
 
 // -- consumer groups
 
-ConsumerGroup* StreamValue::find_group(Bytes name) const {
-  ConsumerGroup** found = groups_.find(name);
-  return found != nullptr ? *found : nullptr;
-}
-
 ConsumerGroup* StreamValue::create_group(Bytes name, StreamId last_id, int64_t entries_read) {
   if (find_group(name) != nullptr) return nullptr;
   ConsumerGroup* group = ConsumerGroup::create(*this, name);

@@ -43,17 +43,10 @@ struct StreamTrim {
 
 class StreamValue final : public AccountedCollection {
  public:
-  struct BlockOrder {
-    using Key = StreamId;
-    using Probe = StreamId;
-    static Key key(const StreamBlock& block) { return block.first; }
-    static Probe probe(const Key& key) { return key; }
-  };
-  using Blocks = OrderedTree<StreamBlock, BlockOrder>;
+  using Blocks = OrderedTree<StreamBlock, FirstIdOrder>;
   using Groups = OrderedTree<ConsumerGroup*, NameOrder<ConsumerGroup>>;
 
   explicit StreamValue(CollectionHeap& heap) : AccountedCollection(heap, sizeof(StreamValue)) {}
-  ~StreamValue() override = default;
 
   // -- Entries.
   size_t length() const { return length_; }
@@ -100,7 +93,7 @@ class StreamValue final : public AccountedCollection {
 
   // -- Consumer groups.
   const Groups& groups() const { return groups_; }
-  ConsumerGroup* find_group(Bytes name) const;
+  ConsumerGroup* find_group(Bytes name) const { return object_named(groups_, name); }
   // Returns the new group, or nullptr if a group with this name exists already.
   ConsumerGroup* create_group(Bytes name, StreamId last_id, int64_t entries_read);
   bool destroy_group(Bytes name);

@@ -61,13 +61,10 @@ bool fields_are(const Master& master, std::span<const Bytes> pairs) {
 
 // -- what a listpack would take
 
-std::optional<int64_t> integer_of(Bytes text) {
-  return may_be_integer(text) ? parse_int(text) : std::nullopt;
-}
 size_t name_pack_bytes(Bytes name) {
-  const std::optional<int64_t> integer = integer_of(name);
-  return integer ? listpack::integer_entry_bytes(*integer)
-                 : listpack::text_entry_bytes(name.size());
+  const listpack::Value value = listpack::Value::parse(name);
+  return value.is_integer ? listpack::integer_entry_bytes(value.integer)
+                          : listpack::text_entry_bytes(name.size());
 }
 // Differences of halves of ids are stored modulo 2^64.
 size_t difference_pack_bytes(uint64_t a, uint64_t b) {
@@ -159,8 +156,8 @@ class EntryWriter {
     for (size_t i = 1; i < pairs.size(); i += 2) write_value(pairs[i], i == 1);
   }
   void write_value(Bytes text, bool first_of_master) {
-    const std::optional<int64_t> integer = integer_of(text);
-    integer ? write_integer(*integer) : write_text(text, first_of_master);
+    const listpack::Value value = listpack::Value::parse(text);
+    value.is_integer ? write_integer(value.integer) : write_text(text, first_of_master);
   }
   void write_integer(int64_t integer) {
     to_ = packed::write_integer(to_, integer);

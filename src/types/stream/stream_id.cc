@@ -1,13 +1,14 @@
 #include "types/stream/stream_id.h"
 
+#include <algorithm>
+#include <charconv>
+
 #include "base/numbers.h"
 
 namespace cobnut {
 namespace {
 
 constexpr size_t kIdTextMax = 127;  // bytes of an id that Redis looks at
-
-bool blank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 // As Redis reads the halves of an id, by strtoull(): blanks and a sign before the digits are fine,
 // and a negative number that is not plainly one wraps.
@@ -16,18 +17,12 @@ std::optional<uint64_t> parse_part(Bytes text) {
     if (*plain < 0) return std::nullopt;
     return static_cast<uint64_t>(*plain);
   }
-  size_t at = 0;
-  while (at < text.size() && blank(text[at])) at++;
-  bool negative = false;
-  if (at < text.size() && (text[at] == '-' || text[at] == '+')) negative = text[at++] == '-';
-  if (at == text.size()) return std::nullopt;
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\n\v\f\r"), text.size()));
+  const bool negative = text.starts_with('-');
+  if (negative || text.starts_with('+')) text.remove_prefix(1);
   uint64_t value = 0;
-  for (; at < text.size(); at++) {
-    if (text[at] < '0' || text[at] > '9') return std::nullopt;
-    if (__builtin_mul_overflow(value, uint64_t{10}, &value)) return std::nullopt;
-    if (__builtin_add_overflow(value, static_cast<uint64_t>(text[at] - '0'), &value))
-      return std::nullopt;
-  }
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), value);
+  if (error != std::errc() || end != text.end()) return std::nullopt;
   return negative ? 0 - value : value;
 }
 

@@ -15,10 +15,7 @@ struct StreamId {
   uint64_t ms = 0;
   uint64_t seq = 0;
 
-  friend constexpr bool operator==(const StreamId&, const StreamId&) = default;
-  friend constexpr std::strong_ordering operator<=>(const StreamId& a, const StreamId& b) {
-    return a.ms != b.ms ? a.ms <=> b.ms : a.seq <=> b.seq;
-  }
+  friend constexpr auto operator<=>(const StreamId&, const StreamId&) = default;
   constexpr bool zero() const { return ms == 0 && seq == 0; }
   // Returns the smallest id that is greater than this one. REQUIRES: this is not kStreamIdMax.
   constexpr StreamId next() const {

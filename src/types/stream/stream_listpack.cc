@@ -41,9 +41,8 @@ class PackWriter {
     value.is_integer ? add(value.integer) : add(Element(value.bytes));
   }
   std::string finished() && {
-    pack_[at_++] = listpack::kEnd;
-    ASSERT_EQ(at_, pack_.size());
-    listpack::internal::write_header(pack_.data(), at_, count_);
+    const Bytes pack = listpack::finish(pack_.data(), &pack_[at_], count_);
+    ASSERT_EQ(pack.size(), pack_.size());
     return std::move(pack_);
   }
 

@@ -5,11 +5,6 @@
 namespace cobnut::zset {
 namespace {
 
-struct [[gnu::packed]] OutsideFields {
-  char* block;
-  uint32_t bytes;
-};
-
 size_t payload_at(Bytes stored) { return stored[0] & kHasDeadline ? 1 + kDeadlineBytes : 1; }
 
 }  // namespace
@@ -26,7 +21,7 @@ Stored stored_form(Bytes member, int64_t deadline_ms, char* outside, StoredBuffe
     to += kDeadlineBytes;
   }
   if (is_outside) {
-    const OutsideFields fields{outside, static_cast<uint32_t>(member.size())};
+    const Outside fields{outside, static_cast<uint32_t>(member.size())};
     memcpy(to, &fields, sizeof(fields));
     to += sizeof(fields);
   } else {
@@ -51,8 +46,7 @@ int64_t special_deadline(Bytes stored) {
 
 Outside special_outside(Bytes stored) {
   if (!(stored[0] & kIsOutside)) return {nullptr, 0};
-  const auto fields = load_as<OutsideFields>(stored.data() + payload_at(stored));
-  return {fields.block, fields.bytes};
+  return load_as<Outside>(stored.data() + payload_at(stored));
 }
 
 // Sections move to higher addresses, so the last goes first.

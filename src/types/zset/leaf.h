@@ -76,7 +76,7 @@ struct Stored {
   Bytes bytes;
   bool special;
 };
-struct Outside {
+struct [[gnu::packed]] Outside {  // in its stored form
   char* block;
   uint32_t bytes;
 };
@@ -140,20 +140,6 @@ inline bool visit_tag(const Leaf& leaf, uint8_t tag, Visit visit) {
     }
   }
   return false;
-}
-
-// Returns the index of the first element for which precedes(score, i) is false, by binary search.
-// REQUIRES: all elements for which it is true come first.
-template <typename Precedes>
-inline uint32_t partition_leaf(const Leaf& leaf, Precedes precedes) {
-  uint32_t first = 0;
-  for (uint32_t left = leaf.count; left > 0;) {
-    const uint32_t half = left / 2;
-    const bool before = precedes(leaf.score(first + half), first + half);
-    first = before ? first + half + 1 : first;
-    left = before ? left - half - 1 : half;
-  }
-  return first;
 }
 
 // Inserts an element at index i.

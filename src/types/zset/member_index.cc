@@ -1,5 +1,6 @@
 #include "types/zset/member_index.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include "base/assert.h"
@@ -9,11 +10,6 @@ namespace cobnut::zset {
 namespace {
 
 constexpr uint32_t kLinesLog2Min = 3;  // 512 bytes: a set that was just promoted
-
-struct Slot {
-  IndexLine* line;
-  uint32_t index;
-};
 
 }  // namespace
 
@@ -58,13 +54,15 @@ void MemberIndex::insert(uint64_t hash, uint32_t leaf) {
   place(segment, hash, leaf);
 }
 
-namespace {
-
-Slot slot_of_entry(IndexLine* lines, uint32_t home, uint32_t mask, uint8_t tag, uint32_t leaf) {
-  for (uint32_t looked = 0, at = home; looked <= mask; looked++, at = (at + 1) & mask) {
-    IndexLine& line = lines[at];
+// Returns the line of an entry, and its index there.
+std::pair<IndexLine*, uint32_t> MemberIndex::entry_of(uint64_t hash, uint32_t leaf) const {
+  Segment* const segment = segment_of(hash);
+  const uint32_t mask = segment->line_count() - 1;
+  for (uint32_t looked = 0, at = segment->home(hash); looked <= mask;
+       looked++, at = (at + 1) & mask) {
+    IndexLine& line = lines_of(segment)[at];
     for (uint32_t i = 0; i < line.used; i++) {
-      if (line.tags[i] == tag && line.leaves[i] == leaf) return {&line, i};
+      if (line.tags[i] == tag_of(hash) && line.leaves[i] == leaf) return {&line, i};
     }
     if (!line.spilled) break;
   }
@@ -72,23 +70,17 @@ Slot slot_of_entry(IndexLine* lines, uint32_t home, uint32_t mask, uint8_t tag, 
   return {nullptr, 0};
 }
 
-}  // namespace
-
 void MemberIndex::replace(uint64_t hash, uint32_t from_leaf, uint32_t to_leaf) {
-  Segment* segment = segment_of(hash);
-  const Slot slot = slot_of_entry(lines_of(segment), segment->home(hash), segment->line_count() - 1,
-                                  tag_of(hash), from_leaf);
-  slot.line->leaves[slot.index] = to_leaf;
+  const auto [line, index] = entry_of(hash, from_leaf);
+  line->leaves[index] = to_leaf;
 }
 
 void MemberIndex::erase(uint64_t hash, uint32_t leaf) {
-  Segment* segment = segment_of(hash);
-  const Slot slot = slot_of_entry(lines_of(segment), segment->home(hash), segment->line_count() - 1,
-                                  tag_of(hash), leaf);
-  const uint32_t last = --slot.line->used;
-  slot.line->tags[slot.index] = slot.line->tags[last];
-  slot.line->leaves[slot.index] = slot.line->leaves[last];
-  segment->add_entries(-1);
+  const auto [line, index] = entry_of(hash, leaf);
+  const uint32_t last = --line->used;
+  line->tags[index] = line->tags[last];
+  line->leaves[index] = line->leaves[last];
+  segment_of(hash)->add_entries(-1);
 }
 
 // Calls place_entry(hash, leaf) for every entry of a segment whose hashes begin as `prefix` does.
@@ -141,14 +133,13 @@ void MemberIndex::set_directory(Segment* segment, uint64_t hash) {
 }
 
 void MemberIndex::reserve(uint64_t hash) {
-  if (directory_ == nullptr) {
-    directory_ = reinterpret_cast<Segment**>(owner_.allocate_block(sizeof(Segment*)));
-    directory_[0] =
-        new_segment(0, lines_log2_max_ < kLinesLog2Min ? lines_log2_max_ : kLinesLog2Min);
-    deepest_ = 1;
-  }
+  if (directory_ == nullptr) prepare(0);
   // A split may leave all entries on one side: then once more.
-  while (segment_of(hash)->entries() >= segment_of(hash)->entries_max()) grow(hash);
+  while (!has_room(hash)) {
+    Segment* segment = segment_of(hash);
+    const uint32_t lines_log2 = segment->lines_log2();
+    lines_log2 < lines_log2_max_ ? resize(segment, hash, lines_log2 + 1) : split(segment, hash);
+  }
 }
 
 // Segments of 64 lines end up 39 to 78 % full, so few exceed 7/8 by chance and are split.
@@ -166,15 +157,6 @@ void MemberIndex::prepare(size_t entries) {
   for (size_t i = 0; i < deepest_; i++) directory_[i] = new_segment(depth_, lines_log2);
 }
 
-void MemberIndex::grow(uint64_t hash) {
-  Segment* segment = segment_of(hash);
-  if (segment->lines_log2() < lines_log2_max_) {
-    resize(segment, hash, segment->lines_log2() + 1);
-  } else {
-    split(segment, hash);
-  }
-}
-
 void MemberIndex::resize(Segment* segment, uint64_t hash, uint32_t lines_log2) {
   Segment* resized = new_segment(segment->depth(), lines_log2);
   for_each_hash(segment, hash,
@@ -186,7 +168,10 @@ void MemberIndex::resize(Segment* segment, uint64_t hash, uint32_t lines_log2) {
 void MemberIndex::split(Segment* segment, uint64_t hash) {
   const uint32_t depth = segment->depth();
   ASSERT_OP(depth, <, 56u);  // the bits that select a segment must not overlap the tag
-  if (depth == depth_) double_directory();
+  if (depth == depth_) {
+    resize_directory(depth_ + 1);
+    deepest_ = 0;
+  }
   const uint64_t bit = uint64_t{1} << (63 - depth);
   Segment* halves[2] = {new_segment(depth + 1, lines_log2_max_),
                         new_segment(depth + 1, lines_log2_max_)};
@@ -199,25 +184,14 @@ void MemberIndex::split(Segment* segment, uint64_t hash) {
   drop_segment(segment);
 }
 
-void MemberIndex::double_directory() {
-  const size_t places = size_t{1} << depth_;
-  auto* doubled = reinterpret_cast<Segment**>(owner_.allocate_block(2 * directory_bytes()));
-  for (size_t i = 0; i < places; i++) doubled[2 * i] = doubled[2 * i + 1] = directory_[i];
+// Doubles or halves the directory. REQUIRES: no segment is deeper than `depth`.
+void MemberIndex::resize_directory(uint32_t depth) {
+  const size_t places = size_t{1} << depth;
+  auto* resized = reinterpret_cast<Segment**>(owner_.allocate_block(places * sizeof(Segment*)));
+  for (size_t i = 0; i < places; i++) resized[i] = directory_[depth > depth_ ? i / 2 : 2 * i];
   owner_.release_block(reinterpret_cast<char*>(directory_), directory_bytes());
-  directory_ = doubled;
-  depth_++;
-  deepest_ = 0;
-}
-
-void MemberIndex::halve_directory() {
-  const size_t places = size_t{1} << (depth_ - 1);
-  auto* halved = reinterpret_cast<Segment**>(owner_.allocate_block(directory_bytes() / 2));
-  for (size_t i = 0; i < places; i++) halved[i] = directory_[2 * i];
-  owner_.release_block(reinterpret_cast<char*>(directory_), directory_bytes());
-  directory_ = halved;
-  depth_--;
-  deepest_ = 0;
-  for (size_t i = 0; i < places; i++) deepest_ += directory_[i]->depth() == depth_;
+  directory_ = resized;
+  depth_ = depth;
 }
 
 // Two halves that have become less than 3/8 full together become one; the last segment shrinks.
@@ -242,7 +216,10 @@ void MemberIndex::settle(uint64_t hash) {
   drop_segment(buddy);
   if (depth != depth_) return;
   deepest_ -= 2;
-  while (deepest_ == 0 && depth_ > 0) halve_directory();
+  while (deepest_ == 0 && depth_ > 0) {
+    resize_directory(depth_ - 1);
+    for (size_t i = 0; i < size_t{1} << depth_; i++) deepest_ += directory_[i]->depth() == depth_;
+  }
 }
 
 uint64_t MemberIndex::line_of(uint64_t hash, std::vector<Candidate>* out) const {
@@ -250,16 +227,13 @@ uint64_t MemberIndex::line_of(uint64_t hash, std::vector<Candidate>* out) const 
   if (directory_ == nullptr) return UINT64_MAX;
   Segment* const segment = segment_of(hash);
   const uint32_t mask = segment->line_count() - 1;
-  const auto add = [&](uint32_t leaf, uint8_t tag) {
-    for (const Candidate& seen : *out) {
-      if (seen.leaf == leaf && seen.tag == tag) return;
-    }
-    out->push_back({leaf, tag});
-  };
   uint32_t at = segment->home(hash);
   for (uint32_t looked = 0; looked <= mask; looked++, at = (at + 1) & mask) {
     const IndexLine& line = lines_of(segment)[at];
-    for (uint32_t i = 0; i < line.used; i++) add(line.leaves[i], line.tags[i]);
+    for (uint32_t i = 0; i < line.used; i++) {
+      const Candidate candidate{line.leaves[i], line.tags[i]};
+      if (!std::ranges::contains(*out, candidate)) out->push_back(candidate);
+    }
     if (!line.spilled) break;
   }
   const uint32_t placing_bits = segment->depth() + segment->lines_log2();

@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "base/simd.h"
@@ -74,6 +75,7 @@ class MemberIndex {
   struct Candidate {
     uint32_t leaf;
     uint8_t tag;
+    bool operator==(const Candidate&) const = default;
   };
   // Fills `out` with each distinct entry that may belong to the line of `hash`, including
   // overflowed ones. Returns the greatest hash that maps to that line, so that a scan can continue
@@ -96,13 +98,12 @@ class MemberIndex {
   Segment* new_segment(uint32_t depth, uint32_t lines_log2);
   void drop_segment(Segment* segment);
   static void place(Segment* segment, uint64_t hash, uint32_t leaf);
+  std::pair<IndexLine*, uint32_t> entry_of(uint64_t hash, uint32_t leaf) const;
   template <typename Place>
   void for_each_hash(Segment* segment, uint64_t prefix, Place place_entry);
   void set_directory(Segment* segment, uint64_t hash);
-  void grow(uint64_t hash);
   void split(Segment* segment, uint64_t hash);
-  void double_directory();
-  void halve_directory();
+  void resize_directory(uint32_t depth);
   void resize(Segment* segment, uint64_t hash, uint32_t lines_log2);
   size_t directory_bytes() const { return (size_t{1} << depth_) * sizeof(Segment*); }
 

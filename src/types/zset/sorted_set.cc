@@ -1,6 +1,7 @@
 #include "types/zset/sorted_set.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "base/prefetch.h"
 
@@ -23,17 +24,48 @@ uint32_t child_index(const Inner& parent, const TreeNode* child) {
   return i;
 }
 
-// The order of elements, for child_of() and partition().
+// The order of elements, for the searches below.
 auto precedes_element(double score, Bytes member) {
   return [=](double at, auto&& at_member) {
     return at < score || (at == score && at_member() < member);
   };
 }
 
+// Returns the first index below `count` for which is_before() is false, by binary search.
+// REQUIRES: all indexes for which it is true come first.
+uint32_t partition_indexes(uint32_t count, auto is_before) {
+  uint32_t first = 0;
+  for (uint32_t left = count; left > 0;) {
+    const uint32_t half = left / 2;
+    const bool before = is_before(first + half);
+    first = before ? first + half + 1 : first;
+    left = before ? left - half - 1 : half;
+  }
+  return first;
+}
+
+Leaf* first_leaf(TreeNode* node, uint32_t level) {
+  for (; level > 0; level--) node = static_cast<Inner*>(node)->children[0];
+  return static_cast<Leaf*>(node);
+}
+
+// These two count the elements that precede, and the children whose first element does. `precedes`
+// gets a score and a function that reads the member.
+uint32_t partition_leaf(const Leaf& leaf, auto precedes) {
+  return partition_indexes(leaf.count, [&](uint32_t i) {
+    return precedes(leaf.score(i), [&] { return zset::member_at(leaf, i); });
+  });
+}
+uint32_t partition_inner(const Inner& inner, auto precedes) {
+  return partition_indexes(inner.count, [&](uint32_t i) {
+    return precedes(inner.scores[i], [&] {
+      return zset::member_at(*first_leaf(inner.children[i], inner.level - 1u), 0);
+    });
+  });
+}
+
 uint64_t sum_of(const uint64_t* elements, uint32_t count) {
-  uint64_t sum = 0;
-  for (uint32_t i = 0; i < count; i++) sum += elements[i];
-  return sum;
+  return std::accumulate(elements, elements + count, uint64_t{0});
 }
 
 // The score of a node's first element has changed, or the element: its ancestors hear of it.
@@ -187,7 +219,7 @@ SortedSet::Location SortedSet::next(Location location) const {
        node = parent, parent = parent->parent) {
     const uint32_t i = child_index(*parent, node) + 1;
     if (i == parent->count) continue;
-    return {const_cast<Leaf*>(first_leaf(parent->children[i], parent->level - 1u)), 0};
+    return {first_leaf(parent->children[i], parent->level - 1u), 0};
   }
   return {};
 }
@@ -210,29 +242,6 @@ SortedSet::Location SortedSet::previous(Location location) const {
   return {};
 }
 
-const Leaf* SortedSet::first_leaf(const TreeNode* node, uint32_t level) const {
-  for (; level > 0; level--) node = static_cast<const Inner*>(node)->children[0];
-  return static_cast<const Leaf*>(node);
-}
-
-// The last child whose first element precedes, or the first child. `precedes` gets a score and a
-// function that reads the member.
-template <typename Precedes>
-uint32_t SortedSet::child_of(const Inner& inner, Precedes precedes, bool* before_first) const {
-  uint32_t first = 0;
-  for (uint32_t left = inner.count; left > 0;) {
-    const uint32_t half = left / 2;
-    const uint32_t at = first + half;
-    const bool before = precedes(inner.scores[at], [&] {
-      return zset::member_at(*first_leaf(inner.children[at], inner.level - 1u), 0);
-    });
-    first = before ? at + 1 : first;
-    left = before ? left - half - 1 : half;
-  }
-  *before_first = first == 0;
-  return first == 0 ? 0 : first - 1;
-}
-
 // How many elements precede; they come first.
 template <typename Precedes>
 size_t SortedSet::partition(Precedes precedes) const {
@@ -241,15 +250,11 @@ size_t SortedSet::partition(Precedes precedes) const {
   const TreeNode* node = root_;
   for (uint32_t level = height_; level > 0; level--) {
     const auto& inner = *static_cast<const Inner*>(node);
-    bool before_first;
-    const uint32_t i = child_of(inner, precedes, &before_first);
+    const uint32_t i = std::max(partition_inner(inner, precedes), 1u) - 1;
     rank += sum_of(inner.elements, i);
     node = inner.children[i];
   }
-  const auto& leaf = *static_cast<const Leaf*>(node);
-  return rank + zset::partition_leaf(leaf, [&](double score, uint32_t i) {
-           return precedes(score, [&] { return zset::member_at(leaf, i); });
-         });
+  return rank + partition_leaf(*static_cast<const Leaf*>(node), precedes);
 }
 
 size_t SortedSet::rank_of_score(double score, bool include_equal) const {
@@ -278,10 +283,10 @@ Leaf* SortedSet::leaf_for_insert(double score, Bytes member) {
   TreeNode* node = root_;
   for (uint32_t level = height_; level > 0; level--) {
     auto* inner = static_cast<Inner*>(node);
-    bool before_first;
-    const uint32_t i = child_of(*inner, precedes, &before_first);
+    const uint32_t preceding = partition_inner(*inner, precedes);
+    const uint32_t i = std::max(preceding, 1u) - 1;
     inner->elements[i]++;
-    if (before_first) inner->scores[0] = score;
+    if (preceding == 0) inner->scores[0] = score;
     node = inner->children[i];
   }
   return static_cast<Leaf*>(node);
@@ -289,9 +294,7 @@ Leaf* SortedSet::leaf_for_insert(double score, Bytes member) {
 
 Leaf* SortedSet::place_element(double score, Bytes member, uint8_t tag, const Stored& stored) {
   Leaf* leaf = leaf_for_insert(score, member);
-  const uint32_t i = zset::partition_leaf(*leaf, [&](double at, uint32_t of) {
-    return at < score || (at == score && zset::member_at(*leaf, of) < member);
-  });
+  const uint32_t i = partition_leaf(*leaf, precedes_element(score, member));
   return put_in_leaf(leaf, i, score, tag, stored);
 }
 
@@ -328,8 +331,7 @@ Leaf* SortedSet::make_room(Leaf* leaf, uint32_t* i, double score, size_t bytes) 
   if (leaf->deadline_min_ms != INT64_MAX) leaf->deadline_min_ms = zset::deadline_min(*leaf);
   leaf = resize_leaf(leaf, zset::used_bytes(*leaf) + (goes_right ? 0 : bytes));
   if (leaf->parent == nullptr) {
-    new_root(leaf, at > 0 ? leaf->score(0) : score);
-    static_cast<Inner*>(root_)->elements[0] = n + 1u;
+    new_root(leaf, at > 0 ? leaf->score(0) : score, n + 1u);
     if (!goes_right && *i == 0) static_cast<Inner*>(root_)->scores[0] = score;
   }
   const uint32_t right_count = right->count + (goes_right ? 1u : 0u);
@@ -347,10 +349,7 @@ Leaf* SortedSet::make_room(Leaf* leaf, uint32_t* i, double score, size_t bytes) 
 // as from DUMP, fill leaves as well as ascending ones.
 Leaf* SortedSet::prepend_leaf(Leaf* first, double score, size_t bytes) {
   Leaf* const added = new_leaf(Leaf::kHeaderBytes + bytes);
-  if (first->parent == nullptr) {
-    new_root(first, first->score(0));
-    static_cast<Inner*>(root_)->elements[0] = first->count + 1u;
-  }
+  if (first->parent == nullptr) new_root(first, first->score(0), first->count + 1u);
   Inner* const parent = first->parent;
   parent->elements[0]--;
   parent->scores[0] = first->score(0);
@@ -372,13 +371,14 @@ void SortedSet::move_entries(Leaf* to, const Leaf& from, uint32_t first, uint32_
   zset::append_range(*to, from, first, end);
 }
 
-void SortedSet::new_root(TreeNode* old_root, double score) {
+void SortedSet::new_root(TreeNode* old_root, double score, uint64_t elements) {
   auto* root = reinterpret_cast<Inner*>(allocate(sizeof(Inner)));
   root->parent = nullptr;
   root->deadline_min_ms = old_root->deadline_min_ms;
   root->count = 1;
   root->level = static_cast<uint8_t>(++height_);
   root->scores[0] = score;
+  root->elements[0] = elements;
   root->children[0] = old_root;
   old_root->parent = root;
   root_ = root;
@@ -407,10 +407,8 @@ void SortedSet::split_inner(Inner* inner, uint32_t index) {
   take_children(right, 0, *inner, at, n);
   inner->count = static_cast<uint16_t>(at);
   const uint64_t moved = sum_of(right->elements, right->count);
-  if (inner->parent == nullptr) {
-    new_root(inner, inner->scores[0]);
-    inner->parent->elements[0] = moved + sum_of(inner->elements, inner->count);
-  }
+  if (inner->parent == nullptr)
+    new_root(inner, inner->scores[0], moved + sum_of(inner->elements, inner->count));
   const uint32_t of_inner = child_index(*inner->parent, inner);
   inner->parent->elements[of_inner] -= moved;
   insert_child(inner->parent, of_inner + 1, right, right->scores[0], moved);

@@ -132,9 +132,6 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   void release_outside(const Leaf& leaf, uint32_t i);
 
   // -- Searching and restructuring the tree.
-  const Leaf* first_leaf(const TreeNode* node, uint32_t level) const;
-  template <typename Precedes>
-  uint32_t child_of(const Inner& inner, Precedes precedes, bool* before_first) const;
   template <typename Precedes>
   size_t partition(Precedes precedes) const;
   Leaf* leaf_for_insert(double score, Bytes member);
@@ -147,7 +144,7 @@ class SortedSet final : public Collection, private zset::IndexOwner {
   void insert_child(Inner* parent, uint32_t index, TreeNode* child, double score,
                     uint64_t elements);
   void split_inner(Inner* inner, uint32_t index);
-  void new_root(TreeNode* old_root, double score);
+  void new_root(TreeNode* old_root, double score, uint64_t elements);
   void remove_child(Inner* parent, uint32_t index);
   void merge_inner(Inner* inner);
   void collapse_root();

@@ -110,13 +110,8 @@ void SortedSet::prepend(Leaf* leaf) {
     root_ = leaf;
     return;
   }
-  TreeNode* node = root_;
-  for (uint32_t level = height_; level > 0; level--) node = static_cast<Inner*>(node)->children[0];
-  auto* const first = static_cast<Leaf*>(node);
-  if (first->parent == nullptr) {
-    new_root(first, first->score(0));
-    first->parent->elements[0] = first->count;
-  }
+  Leaf* const first = at_rank(0).leaf;
+  if (first->parent == nullptr) new_root(first, first->score(0), first->count);
   const double score = leaf->score(0);
   for (Inner* above = first->parent->parent; above != nullptr; above = above->parent) {
     above->elements[0] += leaf->count;

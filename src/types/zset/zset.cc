@@ -56,27 +56,26 @@ double score_at(const View& view, size_t at) {
 // Parsing a score costs far more than skipping it, so a search first tests only every 8th pair.
 constexpr size_t kPackSearchStride = 8;
 
-// The offset of the first pair that does not precede, from the front. REQUIRES: `stride` is 1, or
-// the pairs that precede come first.
+// The offset and the rank of the first pair that does not precede, from the front.
+// REQUIRES: `stride` is 1, or the pairs that precede come first.
 template <typename Precedes>
-size_t partition_pack(const View& view, size_t stride, Precedes precedes, size_t* rank) {
-  size_t at = view.first();
+std::pair<size_t, size_t> partition_pack(const View& view, size_t stride, Precedes precedes) {
+  size_t at = view.first(), rank = 0;
   size_t rank_max = view.count() / 2;
-  *rank = 0;
-  while (*rank < rank_max) {
-    const size_t step = std::min(stride, rank_max - *rank);
+  while (rank < rank_max) {
+    const size_t step = std::min(stride, rank_max - rank);
     size_t next = view.skip(at, 2 * (step - 1));
     const listpack::Value member = view.read(&next);
     const listpack::Value score = view.read(&next);
     if (precedes(zset::score_of(member, score), member)) {
       at = next;
-      *rank += step;
+      rank += step;
     } else {
-      rank_max = *rank + step - 1;
+      rank_max = rank + step - 1;
       stride = 1;
     }
   }
-  return at;
+  return {at, rank};
 }
 
 }  // namespace
@@ -148,26 +147,19 @@ size_t ZsetView::rank_of_score(double score, bool include_equal) const {
   if (!found_) return 0;
   if (score == (include_equal ? HUGE_VAL : -HUGE_VAL)) return include_equal ? size() : 0;
   if (large_ != nullptr) return large_->rank_of_score(score, include_equal);
-  size_t rank;
-  partition_pack(
-      pack(), kPackSearchStride,
-      [=](double at, const listpack::Value&) { return include_equal ? at <= score : at < score; },
-      &rank);
-  return rank;
+  const auto precedes = [=](double at, auto&) { return include_equal ? at <= score : at < score; };
+  return partition_pack(pack(), kPackSearchStride, precedes).second;
 }
 
 size_t ZsetView::rank_of_member(Bytes member, bool include_equal) const {
   if (!found_) return 0;
   if (large_ != nullptr) return large_->rank_of_member(member, include_equal);
-  size_t rank;
-  partition_pack(
-      pack(), 1,  // members are out of order where scores differ
-      [=](double, const listpack::Value& at) {
-        const int order = listpack::compare(at, member);
-        return include_equal ? order <= 0 : order < 0;
-      },
-      &rank);
-  return rank;
+  const auto precedes = [=](double, const listpack::Value& at) {
+    const int order = listpack::compare(at, member);
+    return include_equal ? order <= 0 : order < 0;
+  };
+  return partition_pack(pack(), 1, precedes)
+      .second;  // members are out of order where scores differ
 }
 
 ZsetView::Slice ZsetView::slice(size_t begin, size_t end, bool reverse, int64_t offset,
@@ -232,15 +224,11 @@ Zset::Added Zset::add(Bytes member, double* score, const AddRules& rules,
                       const ZsetLimits& limits) {
   if (!found_) {
     if (rules.only_there) return Added::kRefused;
-    if (!make_small()) return Added::kNoMemory;
+    EntryBlob blob(*keyspace_, db_, key_, found_, Type::kZset, Encoding::kListpack);
+    if (!listpack::create(blob, listpack::Nothing())) return Added::kNoMemory;
   }
   if (large_ == nullptr) return add_small(member, score, rules, limits);
   return add_large(member, score, rules);
-}
-
-bool Zset::make_small() {
-  EntryBlob blob(*keyspace_, db_, key_, found_, Type::kZset, Encoding::kListpack);
-  return listpack::create(blob, listpack::Nothing());
 }
 
 Zset::Added Zset::add_small(Bytes member, double* score, const AddRules& rules,
@@ -262,13 +250,10 @@ Zset::Added Zset::add_small(Bytes member, double* score, const AddRules& rules,
 
 // Inserts the new pair before it erases the old one, so that a failure changes nothing.
 bool Zset::put_small(const Element& element, Bytes member, double score, size_t old) {
-  size_t rank;
-  const size_t at = partition_pack(
-      pack(), kPackSearchStride,
-      [&](double of, const listpack::Value& value) {
-        return of < score || (of == score && listpack::compare(value, member) < 0);
-      },
-      &rank);
+  const auto precedes = [&](double of, const listpack::Value& value) {
+    return of < score || (of == score && listpack::compare(value, member) < 0);
+  };
+  const size_t at = partition_pack(pack(), kPackSearchStride, precedes).first;
   const ScoreElement score_element(score, element);
   const std::array<Element, 2> elements{element, score_element.get()};
   const listpack::Elements source(elements);

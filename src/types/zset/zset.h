@@ -147,7 +147,6 @@ class Zset : public ZsetView {
   Added add_small(Bytes member, double* score, const AddRules& rules, const ZsetLimits& limits);
   Added add_large(Bytes member, double* score, const AddRules& rules);
   bool put_small(const listpack::Element& element, Bytes member, double score, size_t old);
-  bool make_small();
   bool promote();
 
   Keyspace* keyspace_;

@@ -62,9 +62,10 @@ def log_files(server: Server) -> list[pathlib.Path]:
     return sorted(pathlib.Path(server.folder, "log").glob("*.log"), key=lambda path: int(path.stem))
 
 
-def formats(server: Server) -> set[int]:
-    """The lowest versions that can read the files of its log."""
-    return {int.from_bytes(path.read_bytes()[10:12], "little") for path in log_files(server)}
+def renames_in(server: Server) -> list[str]:
+    """The lines that --dump-log prints for the records of renames."""
+    dumps = (subprocess.check_output([server.program, "--dump-log", path], text=True) for path in log_files(server))
+    return [line for dump in dumps for line in dump.splitlines() if "RENAME: the value of" in line]
 
 
 def is_compacting(server: Server) -> bool:
@@ -102,20 +103,17 @@ def restarts(fixture: Fixture) -> None:
     assert digest(server) == before
 
 
-def log_format(fixture: Fixture) -> None:
-    """only the rename of a large value needs format 3, and the tools read it"""
+def record_in_log(fixture: Fixture) -> None:
+    """only the rename of a large value has a record of its own, and the tools read it"""
     server = start(fixture, LOGGED)
     client = fixture.connect(server)
     client.ok("SET a small", "RENAME a b")
     assert client.call("MOVE", "b", 1) == 1
-    assert formats(server) == {1}
     assert client.call_all([("SET", "a", LARGE), ("RENAME", "a", "b")]) == [b"OK", b"OK"]
-    assert formats(server) == {1, 3}
     server.terminate()
     newest = log_files(server)[-1]
     assert newest.stat().st_size < len(LARGE) * 3 / 2
-    dump = subprocess.run([fixture.binary, "--dump-log", newest], stdout=subprocess.PIPE, text=True, check=True)
-    assert '\n  RENAME: the value of "a" goes to "b" in database 0\n' in dump.stdout, dump.stdout
+    assert renames_in(server) == ['  RENAME: the value of "a" goes to "b" in database 0']
     subprocess.run([fixture.binary, "--check-log", newest.parent], stdout=subprocess.DEVNULL, check=True)
 
 
@@ -183,7 +181,7 @@ def log_of_replica(fixture: Fixture) -> None:
     Shuffler(client).run(60)
     await_replica(client)
     replica.terminate()
-    assert 3 in formats(replica)
+    assert renames_in(replica)
     replica.flags += ["--threads", "3", "--replicaof", HOST, str(master.port)]
     replica.start()
     await_sync(master, replica)
@@ -278,7 +276,7 @@ def cluster_of(binary: str, folder: str) -> Cluster:
 
 
 IN_CLUSTER = named([migrations, evicted_at_target])
-SCENARIOS = named([restarts, log_format, failed_start, compactions, maps, log_of_replica, replica_events,
+SCENARIOS = named([restarts, record_in_log, failed_start, compactions, maps, log_of_replica, replica_events,
                    million_members]) | IN_CLUSTER
 SUITE = Suite(__doc__, SCENARIOS, seconds=12)
 

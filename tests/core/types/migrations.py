@@ -1,11 +1,9 @@
 """Slot migrations of both kinds."""
-from collections.abc import Callable
-
-from tests.harness import HOST, Client, resp, until
+from tests.harness import HOST, until
 from tests.harness.cluster import Node
 from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.fixtures.modules import OTHER_OPTIONS, ModuleFixture, assert_same, contents, write_samples
-from tests.harness.marks import long, smoke
+from tests.harness.marks import smoke
 from tests.harness.migrations import moves
 from tests.harness.migrations.gate import Gate
 from tests.harness.slots import tag_of
@@ -45,36 +43,3 @@ def test_migrations(fixture: ModuleFixture) -> None:
     for node in (source, target):
         node.order("CLUSTER", "SETSLOT", SLOT, "NODE", source.id)
     assert_same(contents(source), before)
-
-
-def check_keys_stay(fixture: ModuleFixture, source: Node, target: Node,
-                    write_keys: Callable[[Client, str], object] = write_samples) -> None:
-    """The keys arrive first as changes, then in a snapshot, and last by MIGRATE."""
-    gate = Gate(fixture, target)
-    gate.close_at("SNAPSHOT-EOF")
-    moves.begin(source, target)
-    gate.wait()
-    write_keys(fixture.connect(source), TAG)
-    before = contents(source)
-    gate.open()
-    moves.await_end(fixture, source, b"failed")
-    moves.begin(source, target)
-    moves.await_end(fixture, source, b"failed")
-    assert resp.is_error(reply := migrate_keys(source, target), "ERR Target instance replied with error"), reply
-    assert_same(contents(source), before)
-    assert moves.owns(source) and target.ask("DBSIZE") == 0
-
-
-def test_target_with_older_replica(fixture: ModuleFixture) -> None:
-    """a migration to a master with an older replica fails, and the source keeps the keys"""
-    source, target = fixture.cluster([NO_MAPS] * 2)
-    fixture.older_replica(target)
-    check_keys_stay(fixture, source, target)
-
-
-@long
-def test_old_release_as_target(fixture: ModuleFixture) -> None:
-    """a migration of documents and filters to --old-binary fails, and the source keeps the keys"""
-    fixture.programs = [fixture.binary, fixture.old_release()]
-    source, target = fixture.cluster([NO_MAPS] * 2)
-    check_keys_stay(fixture, source, target)

@@ -3,13 +3,11 @@ import pathlib
 
 from tests.harness import until
 from tests.harness.fixtures.log import LOGGED, LogNode
-from tests.harness.fixtures.maps import log_format
 from tests.harness.fixtures.modules import (OTHER_OPTIONS, ModuleFixture, assert_follows, assert_same, contents,
                                             following, write_samples)
 from tests.harness.marks import smoke
 from tests.harness.requests import fields_of, fill, run, script
 
-MODULE_FORMAT = 5
 ROUNDS_MAX = 40  # of compaction, for what must happen after a few
 
 
@@ -34,7 +32,7 @@ def test_other_options(fixture: ModuleFixture) -> None:
 
 @smoke
 def test_bgsave(fixture: ModuleFixture) -> None:
-    """BGSAVE holds the keys of its moment, and a log that begins from that file has format 5"""
+    """BGSAVE holds the keys of its moment, and so does a log that begins from that file"""
     node, client = fixture.node("--rdb-key-save-delay", 10_000)
     write_samples(client)
     fixture.write(node)
@@ -48,7 +46,10 @@ def test_bgsave(fixture: ModuleFixture) -> None:
     assert_same(contents(node), before)
     node.order("CONFIG", "SET", "min-free-disk", 0, "appendonly", "yes")
     node.await_compacted()
-    assert log_format(node) == MODULE_FORMAT
+    node.flags += [*LOGGED, "--min-free-disk", "0"]
+    pathlib.Path(node.folder, "dump.rdb").unlink()
+    node.restart(node.terminate).close()
+    assert_same(contents(node), before)
 
 
 @smoke
@@ -72,31 +73,6 @@ def test_replica(fixture: ModuleFixture) -> None:
     assert_same(contents(replica), before)
 
 
-def test_format_numbers(fixture: ModuleFixture) -> None:
-    """only a stored document or filter raises the format of the log"""
-    for first in (["JSON.SET", "k", "$", 1], ["BF.ADD", "k", 1], ["RESTORE", "k", 0, payload(fixture)]):
-        node = fixture.logged()
-        script(client := fixture.connect(node), """
-            JSON.GET k -> None
-            JSON.SET k $ 1 XX -> None
-            JSON.SET k $.a 1 -> ERR*
-            JSON.DEL k -> 0
-            BF.INSERT k NOCREATE ITEMS a -> ERR*
-            SET plain 1 -> OK""")
-        assert log_format(node) == 1
-        node.compact()
-        assert log_format(node) < MODULE_FORMAT
-        run(client, [first])
-        assert log_format(node) == MODULE_FORMAT
-        node.restart(node.kill).close()
-        node.compact()
-        assert log_format(node) == MODULE_FORMAT
-
-
-def payload(fixture: ModuleFixture) -> bytes:
-    return run(fixture.node()[1], [("JSON.SET", "k", "$", "[1]"), ("DUMP", "k")])[1]
-
-
 def bury(node: LogNode, name: bytes) -> None:
     """Compacts until only kept files hold the keys with that name, then restarts and compacts once more."""
     def is_buried() -> bool:
@@ -114,17 +90,11 @@ def bury(node: LogNode, name: bytes) -> None:
     assert is_buried()
 
 
-def log_with_kept_keys(fixture: ModuleFixture) -> LogNode:
+def test_kept_keys(fixture: ModuleFixture) -> None:
+    """a start finds documents and filters that lie only in kept files"""
     node = fixture.logged()
     run(fixture.connect(node), [("JSON.SET", "buried:json", "$", "[1]"), ("BF.ADD", "buried:bloom", 1)])
     bury(node, b"buried:")
-    return node
-
-
-def test_format_of_kept_keys(fixture: ModuleFixture) -> None:
-    """a log whose only documents and filters lie in kept files still has a file of format 5"""
-    node = log_with_kept_keys(fixture)
-    assert log_format(node) == MODULE_FORMAT
     script(node.restart(node.kill), "JSON.GET buried:json -> [1] \n BF.EXISTS buried:bloom 1 -> 1")
 
 

@@ -1,23 +1,17 @@
-"""The dictionaries of FT.SUGADD beside persistence, replicas, migrations, memory limits and older releases."""
-import fnmatch
+"""The dictionaries of FT.SUGADD beside persistence, replicas, migrations and memory limits."""
 import random
 import statistics
 import time
 
 from tests.harness import Client, until
-from tests.harness.fixtures.maps import NO_MAPS, log_format
+from tests.harness.fixtures.maps import NO_MAPS
 from tests.harness.fixtures.modules import ModuleFixture, assert_follows, assert_same, contents, following
-from tests.harness.marks import long
 from tests.harness.migrations import moves
 from tests.harness.migrations.gate import Gate
 from tests.harness.requests import run, script
 
-from .migrations import SLOT, TAG, check_keys_stay, migrate_keys
+from .migrations import SLOT, TAG, migrate_keys
 from .restarts import bury
-
-SUGGESTIONS_FORMAT = 7
-REFUSAL = "ERR a replica lacks suggestions*"
-CAPABILITIES_BEFORE = ["cobnut-modules", "cobnut-streams"]  # those of Cobnut 0.5.0
 
 
 def write(client: Client, prefix: str = "", seed: int = 0) -> None:
@@ -31,13 +25,12 @@ def write(client: Client, prefix: str = "", seed: int = 0) -> None:
 
 
 def test_suggestions_in_log(fixture: ModuleFixture) -> None:
-    """the log brings suggestions back, also after compactions of both kinds, and only they raise its format"""
+    """the log brings suggestions back, also after compactions of both kinds"""
     node = fixture.logged()
     script(fixture.connect(node), "FT.SUGDEL k a -> 0 \n FT.SUGADD k a x -> ERR* \n SET plain 1 -> OK")
-    assert log_format(node) == 1
     assert node.ask("FT.SUGADD", "buried:words", "a", 1) == 1
     bury(node, b"buried:")
-    assert log_format(node) == SUGGESTIONS_FORMAT and node.ask("FT.SUGLEN", "buried:words") == 1
+    assert node.ask("FT.SUGLEN", "buried:words") == 1
     for number, compact in enumerate([node.verify, node.compact_generations, node.compact]):
         write(client := fixture.connect(node), seed=2 * number)
         compact()
@@ -130,50 +123,3 @@ def test_long_prefixes_cost_little(fixture: ModuleFixture) -> None:
         rounds = [[cpu_ns(key, "product: "[:typed]) for typed in (7, 8, 9)] for _ in range(7)]
         short, *longer = [statistics.median_low(samples) for samples in zip(*rounds)]
         assert max(longer) < 4 * short, (key, short, longer)
-
-
-def test_suggestions_refused(fixture: ModuleFixture) -> None:
-    """no command, script or transaction makes suggestions while a replica lacks them; later that replica is refused"""
-    dumped = run(fixture.node()[1], [("FT.SUGADD", "k", "a", 1), ("DUMP", "k")])[1]
-    master, client = fixture.node()
-    link = fixture.older_replica(master, *CAPABILITIES_BEFORE)
-    client.expect("RESTORE k 0", REFUSAL, dumped)
-    script(client, f"""
-        FT.SUGADD k a 1 -> {REFUSAL}
-        EVAL return(redis.call(unpack(ARGV))) 0 FT.SUGADD k a 1 -> {REFUSAL}
-        MULTI -> OK
-        SET plain 1 -> QUEUED
-        FT.SUGADD k a 1 -> {REFUSAL}
-        EXEC -> EXECABORT*
-        DBSIZE -> 0
-        BF.ADD filter a -> 1""")
-    link.close()
-    until("the key can be made", lambda: client.text("FT.SUGADD k a 1") == "1")
-    assert fnmatch.fnmatch(fixture.psync(master, "cobnut", *CAPABILITIES_BEFORE)[1], "-" + REFUSAL)
-
-
-@long
-def test_suggestions_old_release(fixture: ModuleFixture) -> None:
-    """--old-binary keeps suggestions off its master, and refuses a log or dump.rdb that has them"""
-    program = fixture.old_release()
-    saved, client = fixture.node()
-    old = fixture.replica(saved, NO_MAPS, program=program)
-    client.expect("FT.SUGADD k a 1", REFUSAL)
-    old.kill()
-    until("the key can be made", lambda: client.text("FT.SUGADD k a 1") == "1")
-    client.ok("SAVE")
-    write(fixture.connect(logged := fixture.logged()))
-    for node, message in ((saved, "the module type cobnutsug"), (logged, "start the newer version")):
-        node.kill()
-        node.program = program
-        node.start()
-        assert node.await_exit() == 1 and message in node.log()
-        node.kill()
-
-
-@long
-def test_suggestions_old_target(fixture: ModuleFixture) -> None:
-    """a migration of suggestions to --old-binary fails, and the source keeps the keys"""
-    fixture.programs = [fixture.binary, fixture.old_release()]
-    source, target = fixture.cluster([NO_MAPS] * 2)
-    check_keys_stay(fixture, source, target, write)

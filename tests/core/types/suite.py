@@ -1,6 +1,6 @@
 """JSON documents, Bloom filters and suggestions beside the other features.
 
-    tests/run types --old-binary PATH --valkey /path/to/valkey-server --valkey-json /path/to/libjson.so
+    tests/run types --valkey /path/to/valkey-server --valkey-json /path/to/libjson.so
 """
 import functools
 import os
@@ -11,15 +11,14 @@ from tests.harness.fixtures.stores import by_kind
 from tests.harness.runner import positive, tests_in
 from tests.harness.suites import SANITIZERS
 
-from . import clients, documents, limits, migrations, older, restarts, stores, suggestions, valkey
+from . import clients, documents, limits, migrations, restarts, stores, suggestions, valkey
 
-SCENARIOS = by_kind(tests_in(stores, migrations, older, valkey, restarts, limits, clients, documents, suggestions))
+SCENARIOS = by_kind(tests_in(stores, migrations, valkey, restarts, limits, clients, documents, suggestions))
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=12, sanitizers=SANITIZERS)
 
 
 def main() -> int:
     runner = Runner(SUITE)
-    runner.add_old_binary("a release before 0.3.0, for old_release_*, or one before 0.6.0, for suggestions_old_*")
     for option, what in (("--valkey", "valkey-server 9, for valkey_*"), ("--valkey-json", "its module libjson.so")):
         runner.add_argument(option, type=lambda path: os.path.abspath(path), metavar="PATH", help=what)
     runner.add_argument("--seed", type=int, default=1, help="of the random writes; default: %(default)s")

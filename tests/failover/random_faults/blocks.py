@@ -72,7 +72,7 @@ def flap(group: Hosts, rules: list[str]) -> None:
 def check_unsteady_master(group: Hosts, rules_for: Callable[[Member], list[str]]) -> None:
     master, _ = form(group, timeout_ms=UNSTEADY_TIMEOUT_MS)
     flap(group, rules_for(master))
-    assert "again and again" in master.log()
+    master.await_log("again and again")
     judge(group, master, b"acknowledged")
 
 

@@ -41,10 +41,10 @@ COPIES: dict[str, list[list[object]]] = {
 }
 
 
-def start(fixture: Fixture, limit_mb: int) -> Server:
+def start(fixture: Fixture, limit_mb: int, appendonly: str = "yes") -> Server:
     return start_in_container(fixture, limit_mb, [
         "--threads", 4, "--maxmemory", limit_mb * MB * 3 // 4, "--maxmemory-policy", "noeviction", "--save", "",
-        "--appendonly", "yes", "--compression", "yes", "--enable-debug-command", "yes"])
+        "--appendonly", appendonly, "--compression", "yes", "--enable-debug-command", "yes"])
 
 
 def fill(server: Server, name_bytes: int) -> None:
@@ -115,8 +115,9 @@ def check_copies(fixture: Fixture, server: Server, kinds: list[str]) -> None:
                 server.ask("DEL", "copy")
 
 
-def judge(fixture: Fixture, limit_mb: int, sizes_mb: dict[str, int], element_bytes: int, clients: int) -> None:
-    server = start(fixture, limit_mb)
+def judge(fixture: Fixture, limit_mb: int, sizes_mb: dict[str, int], element_bytes: int, clients: int,
+          appendonly: str = "yes") -> None:
+    server = start(fixture, limit_mb, appendonly)
     for kind, size_mb in sizes_mb.items():
         large_keys.store(server, kind, size_mb * MB, element_bytes)
     fill(server, max(element_bytes, 71))
@@ -135,7 +136,9 @@ def test_each_command_on_huge_keys(fixture: Fixture) -> None:
     """the same from 40 clients in 256 MB, with one server for each type, and short and long elements"""
     for kind, element_bytes in itertools.product(TYPES, (24, 2000)):
         size_mb = 100 if kind not in COMPRESSED or element_bytes < 100 else 400
-        judge(fixture, 256, {kind: size_mb}, element_bytes, clients=40)
+        # A compaction needs room for two copies of a string, as docs/operating/sizing.md says.
+        judge(fixture, 256, {kind: size_mb}, element_bytes, clients=40, appendonly="no" if kind == "string" else "yes")
+    judge(fixture, 256, {"string": 12}, 2000, clients=40)
 
 
 def check_keys(fixture: Fixture, name_bytes: int) -> None:

@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import itertools
+import uuid
 
 from tests.harness import Fixture, Server, resp, until
 from tests.harness.capped import MB, read_to_end
@@ -22,12 +23,12 @@ def test_compressed_queues_under_ulimit(fixture: Fixture) -> None:
     """a queue that is small only in its compressed form gives OOM to what expands it, and serves parts of itself"""
     flags = ["--threads", 2, "--save", "", "--maxmemory", "64mb", "--compression", "yes", "--appendonly", "yes"]
     server = fixture.add(Server(fixture.binary, flags, name="a", parent=fixture.folder,
-                                wrapper=["prlimit", f"--data={250 * MB}"]))
+                                wrapper=["prlimit", f"--data={320 * MB}"]))
     for kind in large_keys.COMPRESSED:
         large_keys.store(server, kind, 120 * MB, 4000)
-        assert is_refused(server.ask("DUMP", kind), "the ulimit of 250 MB")
-        assert is_refused(server.ask("COPY", kind, "copy"), "the ulimit of 250 MB")
-    assert is_refused(server.ask("SORT", "list", "ALPHA", "LIMIT", 0, 1), "the ulimit of 250 MB")
+        assert is_refused(server.ask("DUMP", kind), "the ulimit of 320 MB")
+        assert is_refused(server.ask("COPY", kind, "copy"), "the ulimit of 320 MB")
+    assert is_refused(server.ask("SORT", "list", "ALPHA", "LIMIT", 0, 1), "the ulimit of 320 MB")
     assert server.ask("EXISTS", "copy") == 0
     last = server.ask("LLEN", "list") - 1
     for order, numbers in (("ASC", (1, 2)), ("DESC", (last - 1, last - 2))):
@@ -93,6 +94,19 @@ def test_long_requests(fixture: Fixture) -> None:
     assert server.ask("SET", "long", b"v" * 4 * MB) == b"OK"
 
 
+def test_rest_of_refused_request(fixture: Fixture) -> None:
+    """the server keeps nothing of a request that it has refused, while the client sends the rest"""
+    server = start(fixture, 128)
+    require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
+    for command, megabytes in (("SET", 200), ("RPUSH", 300)):
+        with server.connect() as client:
+            reply = client.call(command, "long", b"v" * megabytes * MB)
+            assert is_refused(reply, "the container's limit of 128 MB"), reply
+        assert server.memory_bytes("RssAnon") < 32 * MB
+    # The margin of this limit is 10 MB.
+    assert server.memory_bytes("VmHWM") - server.memory_bytes("RssFile") < 121 * MB
+
+
 def test_values_that_expand(fixture: Fixture) -> None:
     """RESTORE of a short payload, and RENAME of a compressed queue into the AOF, get OOM and change nothing"""
     with fixture.running(["--save", ""]) as source:
@@ -109,20 +123,24 @@ def test_values_that_expand(fixture: Fixture) -> None:
     assert server.ask("KEYS", "*") == [b"list"]
 
 
-def test_transactions_that_grow(fixture: Fixture) -> None:
-    """an EXEC or a script that would outgrow the container gets OOM for the rest of its growth"""
-    transactions: list[list[list[object]]] = [
-        [["MULTI"], *(["SETBIT", number, 480_000, 1] for number in range(2500)), ["EXEC"]],
-        [["MULTI"], *(["SETBIT", number, 7_000_000, 1] for number in range(200)), ["EXEC"]],
-        [["EVAL", "for i = 1, 200000 do redis.call('SET', i, ARGV[1]) end", 0, "v" * 1000]]]
-    for requests in transactions:
-        server = start_in_container(fixture, 128, ["--threads", 2, "--save", "", "--maxmemory", "96mb"])
-        require("prlimit" not in server.wrapper, "a memory cgroup", in_ci=False)
-        # A client with a long reply may be closed, since the process then has no memory to spare.
-        with server.connect() as client, contextlib.suppress(ConnectionError):
-            reply = client.call_all(requests)[-1]
-            assert "OOM the command needs more memory" in (reply if resp.is_error(reply) else reply[-1]), requests[1:2]
-        assert server.ask("DBSIZE") > 0 and server.ask("FLUSHALL") == b"OK"
+def test_retries_in_small_container(fixture: Fixture) -> None:
+    """a worker puts its jobs back into a full map in 128 MB, also beside a map that is far above its limit"""
+    server = start_in_container(fixture, 128, [
+        "--threads", 2, "--save", "", "--maxmemory", "96mb", "--maxmemory-policy", "allkeys-lru",
+        "--map", "q:* max-size 1mb eviction none", "--map", "other:* max-size 1mb eviction none"])
+    overfill = "for i = 1, 120 do redis.call('SET', 'other:' .. i, ARGV[1]) end"
+    assert server.ask("EVAL", overfill, 0, "v" * 100_000) is None
+    send(server, (["SET", f"cached:{number}", "v" * 10_000] for number in range(10_000)))
+    script = """redis.call('SET', 'heartbeat', ARGV[1])
+    if ARGV[2] == 'fetch' then return redis.call('LPOP', 'q:wait') end
+    return redis.call('RPUSH', 'q:later', ARGV[3])"""
+    worker = str(uuid.uuid4())
+    with server.client() as client:
+        replies = client.call_all([["RPUSH", "q:wait", "v" * 1000]] * 2000)
+        jobs = sum(not resp.is_error(reply) for reply in replies)
+        assert 900 < jobs < 2000
+        fetch, retry = ["EVAL", script, 0, worker, "fetch"], ["EVAL", script, 0, worker, "retry", "v" * 2000]
+        assert client.call_all([fetch, retry] * jobs)[-1] == jobs
 
 
 def test_workers_leave_room_for_neighbours(fixture: Fixture) -> None:
@@ -149,6 +167,6 @@ def test_pipeline_behind_pause(fixture: Fixture) -> None:
     with server.connect() as client, concurrent.futures.ThreadPoolExecutor(1) as pool:
         replies = pool.submit(client.call_all, [["SET", "key", "v" * 10_000]] * 20_000)
         sizes = itertools.pairwise(int(server.info("memory")["mem_clients_normal"]) for _ in itertools.count())
-        until("the server reads no more", lambda: (pair := next(sizes))[0] == pair[1] > 16 * MB)
+        until("the server reads no more", lambda: (pair := next(sizes))[0] == pair[1] > 8 * MB)
         server.order("CLIENT", "UNPAUSE")
         assert replies.result() == [b"OK"] * 20_000

@@ -5,9 +5,9 @@ COBNUT_TEST_BINARY is ignored, because a sanitizer needs more memory than the li
 from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
-from . import full_server, single_requests
+from . import full_server, single_requests, transactions
 
-SUITE = Suite(__doc__, tests_in(full_server, single_requests), seconds=20, allows_sanitizers=False)
+SUITE = Suite(__doc__, tests_in(full_server, single_requests, transactions), seconds=20, allows_sanitizers=False)
 
 
 def main() -> int:

@@ -6,6 +6,7 @@ from typing import Any
 
 from tests.harness import HOST, until
 from tests.harness.fixtures.http import parse_metrics, request
+from tests.harness.preload import clock_switch
 from tests.harness.values import fields_of, send, write
 
 from .disk import SEGMENT_BYTES, Fault
@@ -113,3 +114,17 @@ def test_state_is_shown(fixture: TierFixture) -> None:
     with node.disk.having(Fault.WRITES_FAIL):
         node.push_buffer()
         until("the fault is shown", lambda: shows("write-error", "Writes to the tier fail."))
+
+
+def test_timeouts_ignore_system_clock(fixture: TierFixture) -> None:
+    """a stop waits for the timeout of the idle collector, which does not depend on the system clock"""
+    node = fixture.server()
+    node.terminate()
+    # The kernel does not see the shift. So a deadline on the system clock comes an hour late, as if that clock had
+    # been set back during the wait.
+    clock = clock_switch(f"{node.folder}.clock")
+    clock.set(3600)
+    node.environment.update(clock.environment)
+    node.start()
+    node.connect().close()
+    node.terminate()

@@ -45,6 +45,11 @@ def start_server(fixture: Fixture, program: str, master: Server | None = None, f
     return server
 
 
+def await_rewrite(server: Server) -> None:
+    idle = {"aof_rewrite_in_progress": "0", "aof_rewrite_scheduled": "0"}
+    until(f"the rewrite of {server.name} has ended", lambda: idle.items() <= server.info("persistence").items())
+
+
 def fulfils(printed: str, comment: str, before: str) -> bool:
     """Whether the output is what the command's comment asks for. `before` is the output of the previous command."""
     if wanted := re.fullmatch(r"wait for (\S+)", comment):
@@ -88,16 +93,19 @@ class Operator:
         block = re.sub(r"(?<![\w$%])(6379|7000|26379)\b", lambda port: str((ports or {})[int(port[1])].port), block)
         block = block.replace("/var/lib/cobnut", shlex.quote(server.folder))
         block = block.replace("/mnt/backups", shlex.quote(self.backups))
-        printed = ""
+        printed = previous = ""
         for command in COMMAND.findall(block):
             comment, before = command.partition("  # ")[2].strip(), printed
             judge = (waits or {}).get(comment, lambda text: fulfils(text, comment, before))
 
             def is_done() -> bool:
-                nonlocal printed
+                nonlocal printed, before
+                if comment == "must be the same":  # The page says to read both again if they differ.
+                    before = self.run(previous, server)
                 return judge(printed := self.run(command, server))
 
             until(f"this holds: {command.strip()}", is_done, pause=0.2)
+            previous = command
         return printed
 
     def run(self, command: str, server: Server) -> str:

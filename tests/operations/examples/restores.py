@@ -9,7 +9,7 @@ from tests.harness.archive import Listing
 from tests.harness.cluster import Cluster
 from tests.harness.slots import SLOTS
 
-from .procedure import BACKUP, Operator, blocks_of, start_server
+from .procedure import BACKUP, Operator, await_rewrite, blocks_of, start_server
 
 WITH_AOF = ["--appendonly", "yes"]
 
@@ -128,6 +128,5 @@ def test_undoing_a_flush(fixture: Fixture) -> None:
             assert client.call("MGET", *keys, "later", "latest") == [*keys, b"1", b"1"]
     server.order("FLUSHALL")
     server.ask("BGREWRITEAOF")
-    until("the rewrite has ended", lambda: {"aof_rewrite_in_progress": "0", "aof_rewrite_scheduled": "0"}.items() <=
-          server.info("persistence").items())
+    await_rewrite(server)
     assert flushes_in_new_backup(operator, server) == []

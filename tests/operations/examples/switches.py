@@ -8,7 +8,7 @@ import shlex
 from tests.harness import Fixture, Server, programs, until
 from tests.harness.sentinel import follows
 
-from .procedure import MIGRATE, UPGRADING, Operator, blocks_of, start_server
+from .procedure import MIGRATE, UPGRADING, Operator, await_rewrite, blocks_of, start_server
 from .writer import Writer
 
 # A ping between the two readings would make the offsets differ.
@@ -51,6 +51,7 @@ def test_upgrade_with_replicas(fixture: Fixture) -> None:
 
     for _ in range(2):
         operator.pass_week()
+        await_rewrite(master)  # After a full sync, BACKUP fails until the AOF has all keys.
         operator.follow(blocks_of(UPGRADING, "Before you start")[0].splitlines(keepends=True)[1], master)
         upgrade(replica)
         writer.check(master)

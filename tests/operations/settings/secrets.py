@@ -31,13 +31,14 @@ def test_no_secret_leaves(fixture: Settings) -> None:
             stream += replica.socket.recv(1 << 20)
     client.ok("SAVE")
     await_archived(server)
+    shown = repr(client.call("CONFIG", "ORIGINS")).encode() + request(http_port, "/console/settings.json").body
+    assert [secret for secret in SECRETS if shown.count(secret) > 0] == [b"secret-user"]
+    server.stop()  # A running archive renames and deletes files.
     files = {path: path.read_bytes() for path in pathlib.Path(fixture.folder).rglob("*") if path.is_file()}
     assert PASSWORDS[1].encode() in files.pop(server.path("settings.kept"))
     assert server.path("dump.rdb") in files
     for place, content in (files | {"the stream": stream}).items():
         assert not [secret for secret in SECRETS if secret in content], place
-    shown = repr(client.call("CONFIG", "ORIGINS")).encode() + request(http_port, "/console/settings.json").body
-    assert [secret for secret in SECRETS if shown.count(secret) > 0] == [b"secret-user"]
 
 
 def test_commands_need_all_rights(fixture: Settings) -> None:

@@ -80,6 +80,7 @@ def test_estimate_of_libraries(fixture: SwitchingFixture) -> None:
         assert rows[":1:page.*"]["compressed"] < 0.5 * rows[":1:page.*"]["cobnut"]
 
 
+@long
 def test_estimate_of_tiny_keys(fixture: SwitchingFixture) -> None:
     """the estimate holds where tables and TTLs take much of the memory"""
     source = fixture.source()
@@ -91,6 +92,7 @@ def test_estimate_of_tiny_keys(fixture: SwitchingFixture) -> None:
     assert abs(rows["n:*"]["keys"] - 300_000) < 6000
 
 
+@long
 def test_estimate_of_small_sorted_sets(fixture: SwitchingFixture) -> None:
     """the estimate holds for windows of times, which take less memory if each score repeats its member"""
     source, now_ms = fixture.source(), 1_798_000_000_000
@@ -127,6 +129,7 @@ def test_estimate_of_huge_keys(fixture: SwitchingFixture) -> None:
         assert set(rows) == {"blob", "list", "set", "hash", "zset", "stream", "(total)"}
 
 
+@long
 def test_estimate_of_compressed_queues(fixture: SwitchingFixture) -> None:
     """the estimate follows the source's list-compress-depth, and its other column compresses streams too"""
     source = fixture.source(flags=["--list-compress-depth", 1])

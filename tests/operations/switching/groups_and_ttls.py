@@ -93,6 +93,7 @@ def test_estimate_of_pending_entries(fixture: SwitchingFixture) -> None:
     expect_streams(fixture, backlog, growing_entries)
 
 
+@long
 def test_estimate_of_consumers(fixture: SwitchingFixture) -> None:
     """the estimate includes consumers, with few entries each or with none"""
     expect_streams(fixture, crowd, empty_with_consumers)

@@ -8,6 +8,7 @@ A container is a process of this machine. It differs from a real one in three wa
 from __future__ import annotations
 
 import collections
+import contextlib
 import http.client
 import os
 import pathlib
@@ -215,7 +216,8 @@ class Pod(threading.Thread):
     def kill(self) -> None:
         """Ends all processes of the container at once, as the kernel does when memory runs out."""
         if self.process and self.process.poll() is None:
-            os.killpg(self.process.pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # The pod's own thread may have stopped it meanwhile.
+                os.killpg(self.process.pid, signal.SIGKILL)
             self.process.wait()
 
     def delete(self, grace: bool = True) -> None:

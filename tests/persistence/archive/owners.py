@@ -53,6 +53,11 @@ def check_writes(server: Server, database: Database, value: str) -> None:
     until("the row has the value", lambda: database.rows().get("1") == value)
 
 
+def await_logged(server: Server) -> None:
+    """INFO may show a role before the AOF has it. The reply to a write waits for all earlier records."""
+    server.order("SET", "logged", 1)
+
+
 @sanitized
 def test_staging(fixture: ArchiveFixture) -> None:
     """an empty server with production's URL becomes a copy, stays one, and sends nothing until it is told to"""
@@ -127,6 +132,7 @@ def test_copy_of_a_cluster_node(fixture: ArchiveFixture) -> None:
     until("the restored node is a copy", is_copy)
     until("the copy loads", lambda: copy.ask("GET", "m:2") == b"loaded")
     assert WAY_OUT in str(copy.ask("SET", "m:1", "copy")) and WAY_OUT in copy.log()
+    await_logged(copy)
     production.kill()
     copy.restart(copy.kill).close()
     until("the copy refuses", lambda: WAY_OUT in str(copy.ask("SET", "m:1", "copy")))
@@ -267,6 +273,7 @@ def test_owner_returns_to_the_bucket(fixture: ArchiveFixture, is_restored: bool 
         guest = guest_during_outage(fixture, production, is_restored)
         check_writes(production, database, "second")
     until("the guest only reads", lambda: restored_as(guest) == "copy")
+    await_logged(guest)
     production.terminate()
     guest.restart(guest.kill).close()
     assert WAY_OUT in str(guest.ask("SET", "m:1", "guest"))

@@ -18,13 +18,15 @@ def test_credentials_file(fixture: Fixture) -> None:
         child.put("a")
     usual = f"aws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}\n"
     other = 'AWS_ACCESS_KEY_ID=OTHER # new\r\n\taws_secret_access_key: "hush:#;"\r\naws_session_token = hush=='
-    for text, key_id in ((f"\ufeff{other}", "OTHER"), (f"[default]\n{usual}\n[ shop ]\n{other}", KEY_ID)):
-        file.write_bytes(text.encode())
+    for text, key_id in ((usual.encode("utf-16"), KEY_ID), (f"\ufeff{other}".encode(), "OTHER"),
+                         (f"[default]\n{usual}\n[ shop ]\n{other}".encode(), KEY_ID)):
+        file.write_bytes(text)
         child.put("a")
         assert s3.last_key_id == key_id
     Child(fixture, s3.url, environment={"AWS_PROFILE": "shop", "AWS_SHARED_CREDENTIALS_FILE": str(file)}).put("a")
     assert s3.last_key_id == "OTHER"
-    for content, cause in ((f"[shop]\n{usual}".encode(), "profile [default] needs"), (usual.encode("utf-16"), "UTF-8")):
+    for content, cause in ((f"[shop]\n{usual}".encode(), "profile [default] needs"),
+                           (usual.encode("utf-16-le"), "UTF-8")):
         file.write_bytes(content)
         with failing(cause):
             child.put("a")

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from tests.harness import until
 from tests.harness.fixtures.log import LogFixture, LogNode
-from tests.harness.fixtures.maps import log_format
+from tests.harness.loads import transfers
 from tests.harness.marks import needs, unsanitized
 from tests.harness.needs import DIRECT_IO
 from tests.harness.small_disk import SmallDisk
@@ -17,6 +17,8 @@ from .full_disks import (JOB_RESERVE, JOBS_PER_SCRIPT, MB, RESERVE, TWO_FIELDS, 
                          write, write_until_refused)
 from .steps import all_cold
 
+STEP_ENDED = "a step of a compaction has ended"
+
 
 def with_own_files(fixture: LogFixture, size: int, *flags: object,
                    node: LogNode | None = None) -> tuple[LogNode, SmallDisk]:
@@ -24,10 +26,10 @@ def with_own_files(fixture: LogFixture, size: int, *flags: object,
 
 
 def check_deleting_a_third(node: LogNode) -> None:
+    node.order("CONFIG", "SET", "loglevel", "verbose")
     jobs = change_jobs(node, TWO_FIELDS, itertools.count(0, JOBS_PER_SCRIPT))
     check_deleting_jobs(node, range(0, jobs, 3))
-    node.kill()  # a compaction would delete files while they are read
-    assert log_format(node) == 8, "no step was needed"
+    assert STEP_ENDED in node.log(), "no step was needed"
 
 
 def test_even_deletions_without_reserve(fixture: LogFixture) -> None:
@@ -55,7 +57,7 @@ def test_steps_with_64_threads(fixture: LogFixture) -> None:
 @needs(DIRECT_IO)
 def test_steps_free_cold_values(fixture: LogFixture) -> None:
     """the same for hashes that are in the tier"""
-    node, _ = with_own_files(fixture, 12 * MB, *all_cold(fixture))
+    node, _ = with_own_files(fixture, 12 * MB, *all_cold(fixture), "--loglevel", "verbose")
     jobs = change_jobs(node, TWO_FIELDS, itertools.count(0, JOBS_PER_SCRIPT))
     numbers = itertools.cycle(range(jobs))
 
@@ -66,8 +68,7 @@ def test_steps_free_cold_values(fixture: LogFixture) -> None:
 
     until("most hashes are cold", are_mostly_cold)
     check_deleting_jobs(node, range(0, jobs, 3))
-    node.kill()
-    assert log_format(node) == 8, "no step was needed"
+    assert STEP_ENDED in node.log(), "no step was needed"
 
 
 def grow_side_by_side(fixture: LogFixture, values: int,
@@ -140,6 +141,21 @@ def test_burst_of_many_clients_refuses_no_write(fixture: LogFixture) -> None:
 
 
 @unsanitized
+def test_burst_at_busy_shard_refuses_no_write(fixture: LogFixture) -> None:
+    """the same if their requests have queued up behind a script"""
+    node, _ = with_own_files(fixture, 40 * MB, "--min-free-disk", 3 * RESERVE, *transfers.SIDE_BY_SIDE)
+    admin, *clients = (fixture.endings.enter_context(node.connect()) for _ in range(201))
+    fixture.endings.enter_context(transfers.begin(admin, [("EVAL", transfers.WAIT, 1, "{key}")]))
+    for number, client in enumerate(clients):
+        client.send_requests([("SET", f"{{key}}:{number % 10}", VALUE * 30)])
+    until("all requests wait", lambda: admin.text("CLIENT LIST").count(" cmd=set ") == len(clients))
+    with transfers.going_on(admin):
+        assert [client.read() for client in clients] == [b"OK"] * len(clients)
+    assert "are refused" not in node.log()
+    check_restart(node)
+
+
+@unsanitized
 def test_growth_beside_rewrites_refuses_no_write(fixture: LogFixture) -> None:
     """the same for lists that grow and are trimmed as fast as rewrites copy them"""
     def requests(number: int) -> list[Request]:
@@ -155,14 +171,13 @@ def test_growth_beside_rewrites_refuses_no_write(fixture: LogFixture) -> None:
     check_restart(node)
 
 
-def test_small_files_keep_the_format(fixture: LogFixture) -> None:
-    """a small disk gets small files but no pieces, and large files return when it grows"""
+def test_small_files(fixture: LogFixture) -> None:
+    """a small disk gets small files, and large files return when it grows"""
     node, disk = with_own_files(fixture, 32 * MB, "--min-free-disk", 0)
     write(node, lambda number: ("RPUSH", "queue", VALUE), 4 * MB)
     assert max(path.stat().st_size for path in node.generations().stream) < 2 * MB
     node.compact()
     assert status(node) == "ok"
-    assert log_format(node) < 8
     disk.resize(8192 * MB)
 
     def has_large_file() -> bool:

@@ -84,9 +84,15 @@ def check_restart(node: LogNode) -> None:
     assert digest(node) == before
 
 
-def check_rewrite_lacks_room(fixture: LogFixture, request: Callable[[int], Request]) -> None:
-    node, disk = on_small_disk(fixture, 25 * MB)
+def without_room_for_copy(fixture: LogFixture, request: Callable[[int], Request]) -> tuple[LogNode, SmallDisk]:
+    """No compaction runs beside the writes. One that they overtake would leave its part of a list on the disk."""
+    node, disk = on_small_disk(fixture, 25 * MB, "--auto-aof-rewrite-percentage", 0)
     write(node, request, 14 * MB)
+    return node, disk
+
+
+def check_rewrite_lacks_room(fixture: LogFixture, request: Callable[[int], Request]) -> None:
+    node, disk = without_room_for_copy(fixture, request)
     free = disk.free()
     node.compact()
     assert status(node) == "err" and disk.free() > free - MB
@@ -187,8 +193,7 @@ def test_new_log_stays_scheduled(fixture: LogFixture) -> None:
 
 def test_automatic_compaction_lacks_room(fixture: LogFixture) -> None:
     """a compaction that would copy a queue into the reserve fails, and a later one works"""
-    node, disk = on_small_disk(fixture, 25 * MB)
-    write(node, as_element, 14 * MB)
+    node, disk = without_room_for_copy(fixture, as_element)
     node.begin_compaction()
     node.await_compacted()
     assert status(node) == "err" and disk.free() > RESERVE

@@ -11,7 +11,6 @@ from collections.abc import Callable
 
 from tests.harness import HOST, until
 from tests.harness.fixtures.log import Files, LogFixture, LogNode, files_in
-from tests.harness.fixtures.maps import log_format
 from tests.harness.marks import sanitized
 from tests.harness.requests import Request, run
 
@@ -205,11 +204,11 @@ def test_missing_pieces(fixture: LogFixture) -> None:
 
 
 def test_pieces_only_when_needed(fixture: LogFixture) -> None:
-    """a log keeps its earlier format while no value is larger than two files"""
+    """no value goes in pieces unless it is larger than two files"""
     pair = Pair(fixture, 5)
     pair.node.set_file_bytes(8 << 20)
     pair.compact("BGREWRITEAOF")
-    assert log_format(pair.node) == 7
+    assert "(" not in copies_in(pair.node)
     pair.check_restart()
 
 

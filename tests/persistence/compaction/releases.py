@@ -1,17 +1,17 @@
 """Logs of earlier releases, and an earlier release that meets our logs."""
 import pathlib
+import struct
 from unittest import SkipTest
 
-from tests.harness import ROOT, until
+from tests.harness import ROOT
 from tests.harness.fixtures.log import LogFixture, LogNode, files_in
 from tests.harness.loads.all_types import OF_ANY_KIND
 from tests.harness.marks import long, smoke
-from tests.harness.runner import Counts
-from tests.harness.server import READY
 from tests.harness.twins import Twins, assert_holds, contents, start_from
 
 KEPT_LOGS = pathlib.Path(ROOT, "tests", "data", "logs")
 KEYS_OF_KEPT_LOGS = 22  # in database 0; tests/persistence/kept_logs_test.cc checks their values
+NEWEST_FORMAT = struct.pack("<HH", 8, 8)  # of the writer and of the oldest reader, in a file's header
 
 
 @smoke
@@ -29,6 +29,8 @@ def test_kept_logs(fixture: LogFixture) -> None:
         for _ in range(2):
             node.compact_generations()
             twins.restart(node.kill)
+        own = {name: file for name, file in files_in(node.data_log).items() if not (folder / name).exists()}
+        assert {file[8:12] for name, file in own.items() if name.endswith((".log", ".kept"))} == {NEWEST_FORMAT}
         twins.fill()
         twins.ripen()
         twins.go_on()
@@ -58,24 +60,13 @@ def test_upgrade(fixture: LogFixture) -> None:
 
 
 @long
-def test_rollback(fixture: LogFixture) -> str:
-    """--old-binary loads each of our logs to the same keys, or refuses it by its format and changes no file"""
+def test_rollback(fixture: LogFixture) -> None:
+    """--old-binary loads each of our logs to the same keys"""
     old = old_release(fixture)
-    outcomes = Counts()
 
     def try_log(twins: Twins, what: str) -> None:
         twins.node.await_compacted()
-        old.replace_log(files := files_in(twins.node.data_log))
-        told = len(old.log())
-        old.start()
-        until("the old release has started or given up", lambda: not old.is_running() or READY in old.log()[told:])
-        if old.is_running():
-            assert_holds(old, contents(twins.twin), f"from a log {what}")
-            outcomes[f"loaded logs {what}"] += 1
-        else:
-            assert "start the newer version" in old.log()[told:], f"a log {what} is refused, but not by its format"
-            assert files_in(old.data_log) == files
-            outcomes[f"refused logs {what}"] += 1
+        assert_holds(start_from(old, files_in(twins.node.data_log)), contents(twins.twin), f"from a log {what}")
         old.kill()
 
     for seed in range(3):
@@ -100,5 +91,3 @@ def test_rollback(fixture: LogFixture) -> str:
         try_log(twins, "with RENAME and MOVE")
         twins.node.terminate()
         twins.node.kill()
-    assert outcomes["loaded logs without a compaction"] == 3, "a log that needs no later format must stay in the first"
-    return str(outcomes)

@@ -4,7 +4,6 @@ from typing import cast
 
 from tests.harness import until
 from tests.harness.fixtures.log import FILE_BYTES, LOGGED, LogFixture, LogNode, files_in
-from tests.harness.fixtures.maps import log_format
 from tests.harness.marks import needs, sanitized
 from tests.harness.migrations.one_slot import SLOT, STAYING_TAG, TAG, finish_atomic, hold_atomic
 from tests.harness.needs import DIRECT_IO
@@ -33,7 +32,6 @@ def first_replayed(node: LogNode) -> str:
 
 def check_both_kinds_of_steps(twins: Twins, times: int) -> None:
     node, dice = twins.node, twins.load.dice
-    assert log_format(node) < 8
     seen = {"stays": 0, "moves": 0}
     for _ in range(ROUNDS_MAX):
         twins.write(dice.randrange(30))
@@ -52,7 +50,6 @@ def check_both_kinds_of_steps(twins: Twins, times: int) -> None:
         if dice.random() < 0.2:
             twins.ripen()
     assert min(seen.values()) >= times, seen
-    assert log_format(node) == 8
 
 
 @sanitized

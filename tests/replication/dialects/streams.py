@@ -1,7 +1,4 @@
-"""Idempotent producers, XNACK and XREADGROUP CLAIM: in files, on replicas of every make, and in slots that migrate.
-
-The peer may also be a release of Cobnut before 0.4.0.
-"""
+"""Idempotent producers, XNACK and XREADGROUP CLAIM: in files, on replicas of every make, and in slots that migrate."""
 import os
 import random
 import shutil
@@ -10,7 +7,7 @@ from unittest import SkipTest
 
 from tests.differ.generators import extended_streams
 from tests.differ.generators.arguments import Arguments
-from tests.harness import HOST, Server, contents, programs, until
+from tests.harness import HOST, Server, contents, until
 from tests.harness.cluster import Cluster, Node
 from tests.harness.migrations import moves
 from tests.harness.migrations.gate import Gate
@@ -77,15 +74,6 @@ def assert_same_after_promotion(master: Server, *replicas: Server) -> None:
     assert all(probe(replica) == wanted for replica in replicas)
 
 
-def log_formats(server: Server) -> set[int]:
-    formats: set[int] = set()
-    for entry in os.scandir(os.path.join(server.folder, "log")):
-        if entry.name.endswith(".log"):
-            with open(entry.path, "rb") as file:
-                formats.update(file.read(11)[10:])
-    return formats
-
-
 def compact(server: Server) -> None:
     do(server, "CONFIG RESETSTAT", "BGREWRITEAOF")
     until("the log is compacted", lambda: server.info("persistence")["aof_rewrites"] == "1")
@@ -102,7 +90,6 @@ def streams_in_files(fixture: PeerFixture) -> None:
     twin = fixture.start("twin")
     do(server, "XADD plain 1 f v", "XGROUP CREATE plain g 0", "XREADGROUP GROUP g c CLAIM 0 STREAMS plain >",
        "CONFIG SET stream-idmp-maxsize 100 stream-idmp-duration 100")
-    assert max(log_formats(server)) < 6
     for seed in (1, 2):
         write(twin, seed)
         write(server, seed)
@@ -111,7 +98,7 @@ def streams_in_files(fixture: PeerFixture) -> None:
         compact(server)
         restart(server)
         compact(server)  # this process has only loaded whole values
-        assert facts(server) == before and 6 in log_formats(server)
+        assert facts(server) == before
     loaded = start_from_dump(fixture, server, "")
     assert facts(loaded) == before and probe(server) == probe(loaded) == probe(twin)
 
@@ -201,7 +188,7 @@ def require(fixture: PeerFixture, program: str, command: str) -> None:
 
 def streams_fallback(fixture: PeerFixture, program: str) -> None:
     """A replica that may lack extended streams gets every entry and pending entry, and its master warns."""
-    if not programs.is_cobnut(program) and version_of(program) < (7,):
+    if version_of(program) < (7,):
         raise SkipTest("it cannot load the snapshot")
     master = fixture.start("master")
     replicas = []

@@ -224,13 +224,15 @@ class Round(Fixture):
 
     # -- the end
 
-    def settle(self) -> str:
-        """Nothing disturbs them any more. Waits until the replicas have all that the master has. Returns what is wrong
-        even if all values are the same."""
+    def lift_limits(self) -> None:
         for peer in self.peers:
             for name, value in (("maxmemory", "0"), ("repl-timeout", "60"), ("replica-serve-stale-data", "yes")):
                 peer.ask("CONFIG", "SET", name, value)
             peer.ask("CLIENT", "UNPAUSE")
+
+    def settle(self) -> str:
+        """Nothing disturbs them any more. Waits until the replicas have all that the master has. Returns what is wrong
+        even if all values are the same."""
         if self.master in self.peers_with_maps():
             self.master.order("MAP.SET", f"{maps.IDLE}*", "max-idle", "none")
             maps.await_limits(self.master)
@@ -312,6 +314,7 @@ def rounds(game: Round, seconds: float, has_probes: bool) -> Counts:
     game.start()
     with Compactor(lambda: [peer for peer in game.peers if peer.is_cobnut], FILE_SIZES) as compactor:
         game.play(seconds)
+    game.lift_limits()
     if has_probes:
         game.compare_probes()
     else:

@@ -80,7 +80,9 @@ def test_rules_of_other_servers(fixture: Fixture) -> None:
 def test_slips_of_editors(fixture: Fixture) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "users")
-        for text, why in (("user a on\n".encode("utf-16"), "save it as UTF-8"),
+        for text, why in (("user a on\n".encode("utf-16-le"), "save it as UTF-8"),
+                          ("user a on >\U0001f330\n".encode("utf-16"), "save it as UTF-8"),
+                          ("user a on\nuser a on\n".encode("utf-16"), ":2: Duplicate user 'a'"),
                           (b"user a on # ours\n", "a comment needs a line of its own"),
                           (b'user a on ">secret"\n', "without quotes")):
             file.write_bytes(text)

@@ -35,7 +35,9 @@ def test_thirty_maps(fixture: FollowFixture) -> None:
     sync(TABLES)
     keys = [f"{table}:1" for table in TABLES]
     assert client.call("MGET", *keys) == [b"1"] * 30 and len(first_slots := slots()) == 1
-    assert len(sessions := postgres.sql("SELECT 1 FROM pg_stat_activity WHERE usename = 'cache'")) <= 12, sessions
+    # Slow loads get further sessions, which close after their replies.
+    until("no further session is open",
+          lambda: len(postgres.sql("SELECT 1 FROM pg_stat_activity WHERE usename = 'cache'")) <= 12)
 
     postgres.sql("DROP TABLE s0.t; REVOKE USAGE ON SCHEMA s1 FROM cache; ALTER TABLE s2.t ALTER n TYPE int USING 2;"
                  "TRUNCATE s3.t; UPDATE s4.t SET n = 4; VACUUM FULL s5.t; GRANT SELECT ON s6.t TO cache")

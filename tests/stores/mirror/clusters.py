@@ -211,25 +211,6 @@ def events_table(fixture: MirrorFixture) -> str:
     return f"{database.source} table t"
 
 
-def test_half_upgraded(fixture: MirrorFixture) -> None:
-    """beside a master of 0.6.0, an index that needs the types of columns fails at each node, and any other works"""
-    fixture.programs = [fixture.binary, fixture.release(has_stores=True)]
-    database = fixture.database("postgres")
-    database.sql(f"""{EVENTS} ALTER TABLE t ADD is_even boolean, ADD price int, ADD name text;
-                     UPDATE t SET is_even = id % 2 = 0, price = id, name = 'row'""")
-    new, old = two_masters(fixture, f"{database.source} table t")
-    create_index(new, "price NUMERIC name TAG at TEXT", "plain")
-    for node in (new, old):
-        assert ask(node, "FT.SEARCH", "plain", "@price:[1 +inf] @name:{row}", "LIMIT", 0, 0) == [EVENT_ROWS]
-    for field, kind in (("at", "NUMERIC"), ("tags", "TAG"), ("is_even", "TAG"), ("id", "NUMERIC")):
-        create_index(new, f"price NUMERIC {field} {kind}", field)
-        for node, culprit in ((new, f"the master {old.address}"), (old, "the node that you asked")):
-            for query in (search, aggregation):
-                command, _, *rest = query("*")
-                reply = node.ask(command, field, *rest)
-                assert is_error(reply, f"ERR the field '{field}' needs the type of its column, which {culprit} "), reply
-
-
 def test_drop_index_of_mirror(fixture: MirrorFixture) -> None:
     """FT.DROPINDEX DD drops an index with types of columns in a cluster, and the mirror keeps its keys"""
     one, other = two_masters(fixture, events_table(fixture))

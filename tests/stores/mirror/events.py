@@ -5,7 +5,7 @@ from collections.abc import Callable
 from tests.harness import HOST, until
 from tests.harness.fixtures.stores import MAP, StoreNode
 from tests.harness.migrations.moves import await_end
-from tests.harness.resp import is_error
+from tests.harness.resp import as_text, is_error
 from tests.harness.slots import slot_of
 from tests.harness.stores import signalled, store_programs
 
@@ -141,9 +141,15 @@ def migrate_by_keys(fixture: MirrorFixture) -> None:
             assert not is_error(reply := source.ask("MIGRATE", HOST, target.port, "", 0, 60_000, "KEYS", *keys)), reply
         return not keys
 
+    def is_importing() -> bool:
+        """The source of an atomic migration drops its keys after it has reported the success."""
+        reply = target.ask("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
+        assert reply == b"OK" or "has not ended yet" in as_text(reply), reply
+        return bool(reply == b"OK")
+
     source, target, slots = plan_move(fixture, 2)
     for slot in slots:
-        target.order("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
+        until("the target imports the slot", is_importing)
         source.order("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id)
         until("the slot is empty", is_empty)
         update_all(fixture)

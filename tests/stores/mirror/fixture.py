@@ -128,8 +128,8 @@ class MirrorFixture(FollowFixture):
     items: Items
     mirrors: list[StoreNode]
 
-    def __init__(self, binary: str, folder: str, seed: int, seconds: int, old_binary: str = "") -> None:
-        super().__init__(binary, folder, [old_binary] if old_binary else [])
+    def __init__(self, binary: str, folder: str, seed: int, seconds: int) -> None:
+        super().__init__(binary, folder)
         self.seed, self.seconds = seed, seconds
         self.writes = False  # whether the map writes to the table
 

@@ -48,6 +48,18 @@ def check_full_server(fixture: MirrorFixture, policy: str) -> None:
     fixture.judge()
 
 
+def test_wide_rows_leave_room(fixture: MirrorFixture) -> None:
+    """a mirror leaves room for other keys, also if one batch of its rows could fill the server"""
+    items = fixture.create()
+    node = fixture.mirror("", "--maxmemory-policy", "noeviction")
+    fixture.judge()
+    limit_memory(node)
+    items.insert(FIRST, FIRST + 99, "repeat(md5(n::text), 3000)")
+    until("the map is full", lambda: node.store()["mirror"] == "full")
+    node.order("SET", "other", "value")
+    assert int(node.info("memory")["used_memory"]) < int(node.info("memory")["maxmemory"])
+
+
 def test_full_server(fixture: MirrorFixture) -> None:
     """under noeviction a mirror says that it is full, serves reads, and fills when rows go or the limit rises"""
     check_full_server(fixture, "noeviction")

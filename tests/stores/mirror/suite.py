@@ -20,7 +20,5 @@ def main() -> int:
     runner = Runner(SUITE)
     runner.add_argument("--seconds", type=int, default=0, help="of random events in each trial; default: none")
     runner.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="default: random")
-    runner.add_old_binary("the release 0.6.0, for half_upgraded")
     given = runner.parse()
-    return runner.run(runner.cases(functools.partial(MirrorFixture, seed=given.seed, seconds=given.seconds,
-                                                     old_binary=given.old_binary)))
+    return runner.run(runner.cases(functools.partial(MirrorFixture, seed=given.seed, seconds=given.seconds)))

@@ -17,16 +17,17 @@ def test_files(fixture: SqliteFixture) -> None:
     for name in ("app.db", ":memory:", "file:app.db?mode=rwc"):
         fixture.check(1, f"the SQLite file {name} does not exist", address=name)
     assert os.listdir(fixture.folder) == []
-    client = fixture.start(timeout_ms=500)
+    client = fixture.start()
     fails(client.call("PING"), "TRYAGAIN", "does not exist")
     fixture.path("text").write_text("no database " * 100)
     fixture.check(1, "not a database", address="text")
     fixture.sql(STRINGS)
-    client.ok("SET k v")
+    client.ok("SET k v", "TIMEOUT 500")
     with contextlib.closing(sqlite3.connect(fixture.file)) as other:
         other.execute("BEGIN EXCLUSIVE")
         fails(client.call("SET", "k", "w"), "TRYAGAIN", "locked")
         fixture.check(2, "locked", timeout_ms=50)
+    client.ok("TIMEOUT 10000")
     assert client.call("GET", "k") == b"v"
     fixture.file.unlink()
     fixture.sql(STRINGS + "; INSERT INTO t VALUES ('k', 'new file')")

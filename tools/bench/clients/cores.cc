@@ -1,7 +1,6 @@
 // How many commands the server's executors run in a second on several threads, without sockets.
 //
 //   cores LOAD uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut]
-//   cores costs KEYS MILLISECONDS [options of cobnut]
 //   cores handover
 //
 // LOAD is one of these:
@@ -21,18 +20,11 @@
 //
 // Prints the commands of a second, and the percentage of all commands that were queued at a busy
 // shard. `handover` prints the nanoseconds that a cache line takes from one core to another.
-//
-// `costs` reads lines such as `get zipf`, and prints for each the nanoseconds of CPU for a command.
-// Only the first thread has a load. So nothing contends, but with `--threads 2` the commands take
-// the way that they take beside other loops.
 #include <atomic>
 #include <chrono>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
-#include <iostream>
-#include <map>
 #include <numeric>
 #include <random>
 
@@ -65,7 +57,6 @@ constexpr Bytes kSerialScript =
     "return redis.call('SET', KEYS[1] .. '', redis.call('GET', KEYS[1]))";
 constexpr char kUsage[] =
     "usage: cores LOAD uniform|zipf|hot KEYS MILLISECONDS SOCKET_US [options of cobnut]\n"
-    "       cores costs KEYS MILLISECONDS [options of cobnut]\n"
     "       cores handover\n"
     "LOAD: get, set, mget, mget100, get+set, mget+set, mget100+set, mset, multi, script, "
     "serial-script, get-beside-scripts";
@@ -212,10 +203,6 @@ class Process {
     return commands;
   }
 
-  uint64_t run_first_loop(const Load& load, int64_t until_ms) {
-    return loops_[0]->send(load, UINT64_MAX, until_ms).get();
-  }
-
   uint64_t waited() const {
     return server_.sum(&LoopCounters::commands_queued) +
            server_.sum(&LoopCounters::transactions_queued);
@@ -270,27 +257,6 @@ void measure(std::span<const char* const> argv) {
          100 * static_cast<double>(process.waited() - waited_before) / all);
 }
 
-void measure_costs(std::span<const char* const> argv) {
-  constexpr size_t kOwnArgs = 2;
-  if (argv.size() < kOwnArgs) fail(kUsage);
-  const auto keys = static_cast<size_t>(number_in(argv[0], 1, kKeysMax));
-  const int64_t run_ms = number_in(argv[1], 1, INT32_MAX);
-  Process process = start_process(argv.subspan(kOwnArgs));
-  process.fill(keys);
-
-  std::map<std::string, std::vector<uint32_t>> drawn;
-  for (std::string name, choice; std::cin >> name >> choice;) {
-    if (!drawn.contains(choice)) drawn[choice] = draw_keys(choice, keys);
-    Load load = load_of(name);
-    load.keys = drawn[choice];
-    const std::clock_t began = std::clock();
-    const uint64_t commands = process.run_first_loop(load, monotonic_clock_ms() + run_ms);
-    const double seconds = static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC;
-    printf("%.1f\n", 1e9 * seconds / static_cast<double>(commands));
-    fflush(stdout);
-  }
-}
-
 // Two threads write one word in turns.
 void measure_handover() {
   constexpr int64_t kRunUs = 200'000;
@@ -317,7 +283,5 @@ void measure_handover() {
 int main(int argc, char** argv) {
   if (argc == 2 && cobnut::Bytes(argv[1]) == "handover")
     return cobnut::bench::measure_handover(), 0;
-  if (argc >= 2 && cobnut::Bytes(argv[1]) == "costs")
-    return cobnut::bench::measure_costs({argv + 2, static_cast<size_t>(argc - 2)}), 0;
   cobnut::bench::measure({argv + 1, static_cast<size_t>(argc - 1)});
 }

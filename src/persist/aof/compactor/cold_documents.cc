@@ -10,7 +10,8 @@
 
 namespace cobnut::aof {
 
-// No sampled document is longer than a stride, so all samples have the same weight.
+// Sets the sampling interval: estimate() samples one document per `stride_bytes_` of binary JSON.
+// The interval is at least the largest binary size, so no document spans two sampling points.
 void ColdDocuments::begin_walk(uint64_t cold_bytes) {
   constexpr uint64_t kSamplesMax = 256;
   stride_bytes_ = std::max<uint64_t>(cold_bytes / kSamplesMax, json::kPackedBytesMax);
@@ -25,7 +26,8 @@ uint64_t ColdDocuments::text_bytes_of(uint64_t packed_bytes) const {
 
 uint64_t ColdDocuments::estimate(const Keyspace& home, const Entry& stub) {
   const uint64_t packed = stub.plain_size();
-  if (packed > json::kPackedBytesMax) return packed;  // it is one long string
+  // A document this large is a single JSON string, so its text has about the same size.
+  if (packed > json::kPackedBytesMax) return packed;
   if (packed_bytes_ % stride_bytes_ + packed >= stride_bytes_) unread_.emplace_back(home, stub);
   packed_bytes_ += packed;
   estimated_bytes_ += text_bytes_of(packed);
@@ -41,7 +43,7 @@ void ColdDocuments::correct(const Keyspace& home, uint64_t* sum) {
   for (const PinnedStub& stub : stubs) {
     const MaterializedEntry whole(home, stub.entry());
     if (!whole) {
-      stride_bytes_ = UINT64_MAX;  // an estimate is not worth more waits for a bad drive
+      stride_bytes_ = UINT64_MAX;  // stop sampling, since reads from a bad drive may be slow
       break;
     }
     ratio_sum_ += static_cast<double>(json::estimate_text_size(json::root_of(*whole))) /

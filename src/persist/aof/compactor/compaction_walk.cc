@@ -20,7 +20,8 @@ namespace {
 
 constexpr int64_t kWalkSliceUs = 50;
 constexpr size_t kWalkSliceBytes = 128 << 10;
-// Bytes of a record, on average: those of SET, and what a copy has more.
+// The average size of a SET record without its key and value, in bytes. A record that a compaction
+// has written is larger by kMoreInCopy.
 constexpr uint64_t kBesideKeyAndValue = 18, kMoreInCopy = 8;
 
 int swapped(int db, int a, int b) { return db == a ? b : db == b ? a : db; }
@@ -50,7 +51,7 @@ void CompactionWalk::resume_after(const SwapHistory& swaps,
 }
 
 void CompactionWalk::begin(Kind kind, uint32_t from) {
-  ASSERT(server_.shards.are_all_held());  // G1
+  ASSERT(server_.shards.are_all_held());  // no write may slip in while the AOF changes files (G1)
   kind_ = kind;
   follows_moves_ = kind != Kind::kSurvey;
   counts_ = {};
@@ -62,11 +63,12 @@ void CompactionWalk::begin(Kind kind, uint32_t from) {
   at_from_ = swaps_.databases_before(from, server_.shards[0]->keyspace.databases());
 }
 
-// A client may rename a value more often than its parts can be copied. So the last try is whole.
+// Copies the keys that were renamed or moved during the compaction. It copies each in one go, with
+// all shards locked. A copy in parts might never finish, because each RENAME would restart it.
 bool CompactionWalk::end() {
-  ASSERT(server_.shards.are_all_held());  // K4
-  ASSERT(cold_.empty());                  // K6
-  ASSERT(!frozen_copy_);                  // K7
+  ASSERT(server_.shards.are_all_held());  // so no client can rename another key (K4)
+  ASSERT(cold_.empty());                  // no value still has to be read from the disk tier (K6)
+  ASSERT(!frozen_copy_);                  // no large value is half copied (K7)
   obstacle_.clear();
   for (size_t i = 0; i < shards_.size(); i++) {
     begin_moved_keys(i);
@@ -123,7 +125,8 @@ void CompactionWalk::note_moved_out(int db, const Key& key) {
 // ---- slices
 
 void CompactionWalk::begin_shard(size_t index, const Plan& plan) {
-  ASSERT((kind_ == Kind::kFull) == (plan.live_records == nullptr));  // G2
+  // `live_records` tracks the live records of old files. A full compaction keeps no old file (G2).
+  ASSERT((kind_ == Kind::kFull) == (plan.live_records == nullptr));
   shard_ = index;
   plan_ = plan;
   is_at_moved_keys_ = false;
@@ -151,11 +154,12 @@ bool CompactionWalk::slice() {
   maps_ = &home().map_table();
   kept_before_ = counts_.kept;
   obstacle_.clear();
-  trusts_locations_ = kind_ != Kind::kFull &&
-                      std::max({locations.spread(Area::kStream), locations.spread(Area::kYoung),
-                                locations.spread(Area::kOld)}) <
-                          LogLocation::kNumbers - kWalkSliceBytes;  // its own copies count too
-  const IgnoreExpiry still(home());                                 // K3
+  // A key stores only the low bits of its record's number. Trust them only if they cannot wrap.
+  trusts_locations_ =
+      kind_ != Kind::kFull &&
+      std::max({locations.spread(Area::kStream), locations.spread(Area::kYoung),
+                locations.spread(Area::kOld)}) < LogLocation::kNumbers - kWalkSliceBytes;
+  const IgnoreExpiry still(home());  // expired keys are copied too (K3)
   bool more = step();
   while (more && has_room() && cold_batch_ != ColdBatch::kAwaitsRead && obstacle_.empty() &&
          !frozen_copy_ && monotonic_clock_us() < deadline_us_)
@@ -166,7 +170,7 @@ bool CompactionWalk::slice() {
   return more;
 }
 
-// False: nothing was left.
+// Does the next small piece of work in this shard. Returns false if none was left.
 bool CompactionWalk::step() {
   if (partial_copy_) {
     copy_part();
@@ -228,15 +232,17 @@ void CompactionWalk::visit(const Name& name, int spoiled_copies) {
   }
   if (FrozenCopy::suits(*found.entry) && freeze(name, *found.entry, spoiled_copies)) return;
   if (!goes_in_parts(*found.entry)) return copy(name.first, found, to);
-  // If values lay across the ends of files, the space of one would cost copies of both neighbours.
+  // Keep the parts in one AOF file. Deleting any file with a part forces a copy of the whole value.
   stream_.end_file_unless_fits(records_.size() + estimate(*found.entry));
   partial_copy_ = PartialCopy{.name = name};
   copy_part();
 }
 
-// ---- cold values (K6)
+// ---- values in the disk tier (K6)
 
-// A batch does not wait long to fill up, since a value that moves meanwhile is read in place.
+// Reads the values of the keys in `cold_` from the disk tier, in one batch. A batch waits at most
+// 100 ms to fill up. The longer it waits, the more values the tier may relocate. Each relocated
+// value must be read again under the shard lock, which blocks clients.
 void CompactionWalk::read_ahead() {
   constexpr int64_t kGatherMsMax = 100;
   if (cold_batch_ == ColdBatch::kIsRead) return;
@@ -261,7 +267,8 @@ void CompactionWalk::visit_cold() {
 }
 
 void CompactionWalk::leave_out(int db, const Entry& stub, tier::Fault fault) {
-  flush();  // the copies so far are counted, so they precede the record of an eviction
+  // Evicting logs a record. The buffered records have lower sequence numbers, so they go first.
+  flush();
   if (const Status evicted = evict_unreadable(server_, db, stub, fault); !evicted.ok())
     obstacle_ = evicted.error();
 }
@@ -272,7 +279,8 @@ bool CompactionWalk::is_logged(int db, const Entry& entry) const {
   return maps_->sets().unlogged == 0 || maps_->policy_of(db, entry.key()).is_logged;
 }
 
-// Where the value must be copied to. kNone: nowhere, and all is done for this key.
+// Decides whether the compaction must copy this value, and returns the kind of file to copy it to.
+// If no copy is needed, it counts the key's existing record as live, and returns kNone.
 CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
   if (!is_logged(db, entry)) {
     entry.set_location({});
@@ -282,7 +290,7 @@ CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
   const LogLocation location = entry.location();
   if (is_at_moved_keys_) return location ? Area::kNone : Area::kStream;
   using enum LiveRecords::Fate;
-  LiveRecords::RecordRef spot;  // A value in parts has that of its first one.
+  LiveRecords::RecordRef spot;  // The key's AOF record, or the first one if it has several.
   if (location && trusts_locations_) {
     const uint64_t number = home().locations().number_of(location);
     std::map<uint64_t, Parts>& parted = shards_[shard_].parted;
@@ -308,12 +316,13 @@ CompactionWalk::Area CompactionWalk::judge(int db, Entry& entry) {
   if (is_needless) counts_.unplaced += bytes;
   if (is_needless && spot.file != nullptr) spot.file->changed += bytes;
   if (location.area() != Area::kStream) bytes += kMoreInCopy;
-  // The next compaction copies a changed value, whichever files it chooses.
+  // The record of a changed key counts as garbage, since the next compaction will replace it.
   if (!is_needless) keep(db, entry, spot, location.is_changed() ? 0 : bytes, bytes);
   return Area::kNone;
 }
 
-// The parts before `from` are marked. In a step, others may follow them in the stream.
+// Like judge(), for a value split over several records. The whole value must be copied if any of
+// those records is missing, or lies in a file that will be deleted.
 CompactionWalk::Area CompactionWalk::judge_parts(int db, const Entry& entry, const Parts& parts) {
   std::vector<LiveRecords::RecordRef> spots;
   for (const uint64_t number : parts.numbers) {
@@ -331,7 +340,7 @@ CompactionWalk::Area CompactionWalk::judge_parts(int db, const Entry& entry, con
   return Area::kNone;
 }
 
-// The record stays where it is.
+// Counts a record that stays in its file, and sets its bit in the bitmap of live records.
 void CompactionWalk::keep(int db, const Entry& entry, const LiveRecords::RecordRef& spot,
                           uint64_t bytes, uint64_t cost) {
   spot.file->living += bytes;
@@ -342,8 +351,8 @@ void CompactionWalk::keep(int db, const Entry& entry, const LiveRecords::RecordR
   spot.marks->set(spot.index, at_from_[static_cast<size_t>(db)], is_used);
 }
 
-// Estimates the size of a value's record. A large collection takes more in memory than in the log,
-// and a JSON document less.
+// Estimates the size of the value's AOF record. That differs from its size in memory: a large
+// collection is smaller in the AOF, and a JSON document is larger.
 uint64_t CompactionWalk::estimate(const Entry& entry) {
   const uint64_t others = kBesideKeyAndValue + entry.key().size();
   if (entry.type() == Type::kJson && entry.is_cold())
@@ -368,7 +377,9 @@ void CompactionWalk::count_copy(const Entry& entry, uint64_t record_bytes) {
 }
 
 void CompactionWalk::copy(int db, Found found, Area to) {
-  ASSERT(to == Area::kStream || !found->location().is_changed());  // K1
+  // A restart loads the .kept files, and then replays the newer .log files. So a key with changes
+  // in those .log files must not go to a .kept file, or the changes would be applied twice (K1).
+  ASSERT(to == Area::kStream || !found->location().is_changed());
   const MaterializedEntry whole(home(), *found.entry);
   if (!whole) return leave_out(db, *found.entry, whole.fault());
   LogLocations& locations = home().locations();
@@ -376,16 +387,11 @@ void CompactionWalk::copy(int db, Found found, Area to) {
   std::string& records = kept == nullptr ? records_ : kept->records;
   const uint16_t named =
       kept == nullptr ? static_cast<uint16_t>(db) : at_from_[static_cast<size_t>(db)];
-  if (kept == nullptr && found->has_map_ttl()) stream_.need_format(kMapTtlFormat);
   const size_t before = records.size();
   append_value_record(records, record_of_key(home(), now_ms_, named, found->key(), *found.entry),
                       *whole);
   const uint64_t bytes = records.size() - before;
   count_copy(*found.entry, bytes);
-  if (kept == nullptr && found->is_sticky() && stream_.format() < kSecondFormat) {
-    const Bytes stick[] = {"STICK", found->key()};
-    append_record(records, {.flags = Record::kJoined, .db = named, .argv = stick});
-  }
   home().set_location(db, found, locations.count(to));
   if (kept == nullptr) return;
   locations.note_file(to, kept->number);
@@ -393,10 +399,12 @@ void CompactionWalk::copy(int db, Found found, Area to) {
   const LiveRecords::RecordRef spot = plan_.live_records->add_to_kept(kept->number);
   spot.file->living += bytes;
   spot.file->cost += bytes;
-  spot.marks->set(spot.index, named, false);  // the record has the last use
+  // Do not mark the key as recently used, because the copy itself stores the key's access time.
+  spot.marks->set(spot.index, named, false);
 }
 
-// K5. The location tells what has happened to the key since the part before.
+// Copies the next part of a large hash, set or sorted set (K5). Gives up if the key was deleted or
+// replaced meanwhile. The key's location() then no longer points to the previous part's record.
 void CompactionWalk::copy_part() {
   PartialCopy& cut = *partial_copy_;
   const auto& [db, key] = cut.name;
@@ -416,7 +424,6 @@ void CompactionWalk::copy_part() {
     return;
   }
   const bool is_changed = !is_first && found->location().is_changed();
-  stream_.need_format(found->has_map_ttl() ? kMapTtlFormat : kSecondFormat);
   const size_t before = records_.size();
   const std::optional<uint64_t> next =
       append_next_part(records_, home(), now_ms_, db, key, *found.entry, cut.next_hash);
@@ -432,7 +439,7 @@ void CompactionWalk::copy_part() {
   partial_copy_.reset();
 }
 
-// The key loses its location, so copy_part() treats it like the target of a rename.
+// Makes copy_part() give up its half-finished copy, by clearing the key's pointer into the AOF.
 void CompactionWalk::spoil_partial_copy() {
   if (!partial_copy_) return;
   const auto& [db, key] = partial_copy_->name;
@@ -440,28 +447,28 @@ void CompactionWalk::spoil_partial_copy() {
   if (const Found found = home().peek(db, Key(Bytes(key)))) found.entry->set_location({});
 }
 
-// The key's location names only one of the parts (A3).
+// Abandons the half-finished copy of a large value. The next compaction copies that key again (A3).
 void CompactionWalk::drop_partial_copy() {
   spoil_partial_copy();
   partial_copy_.reset();
 }
 
-// ---- frozen values (K7)
+// ---- large values that are copied from a copy-on-write snapshot (K7)
 
-// False: too many copies were spoiled.
+// Takes a copy-on-write snapshot of a large value, to copy it in slices. A snapshot becomes useless
+// if, for example, a client replaces the key. Returns false if that has happened too often
+// (`spoiled_copies`). The caller then copies the value in one go.
 bool CompactionWalk::freeze(const Name& name, const Entry& entry, int spoiled_copies) {
   constexpr int kAttemptsForPieces = 3;
   const FrozenCopy::Form form = FrozenCopy::form_for(entry, stream_.usual_file_bytes());
   const bool has_pieces = form == FrozenCopy::Form::kPieces;
   if (spoiled_copies >= (has_pieces ? kAttemptsForPieces : 1)) return false;
-  stream_.need_format(entry.has_map_ttl() ? kMapTtlFormat : kSecondFormat);
   frozen_name_ = name;
   spoiled_copies_ = spoiled_copies;
   frozen_copy_ = std::make_unique<FrozenCopy>(
       record_of_key(home(), now_ms_, name.first, name.second, entry), entry, form);
   frozen_shard_.store(server_.shards[shard_]);
   if (!has_pieces) return true;
-  stream_.need_format(kPieceFormat);
   frozen_pieces_ = {};
   const size_t before = records_.size();
   frozen_copy_->append_opening(records_);
@@ -495,7 +502,7 @@ void CompactionWalk::copy_frozen() {
   }
 }
 
-// The key keeps its old location until the copy is complete.
+// Appends the next pieces of a large value's snapshot. After the last, the key points to this copy.
 void CompactionWalk::copy_pieces(Found found) {
   const size_t before = records_.size();
   const bool has_more = frozen_copy_->append_pieces(records_, deadline_us_);
@@ -509,7 +516,7 @@ void CompactionWalk::copy_pieces(Found found) {
   drop_frozen_copy();
 }
 
-// Counts the records that the copy has just appended (A1), and returns the location of the last.
+// Numbers the records just appended for a large value (A1). Returns the last record's location.
 LogLocation CompactionWalk::count_pieces(size_t bytes) {
   frozen_pieces_.bytes += bytes;
   LogLocation last;
@@ -524,7 +531,7 @@ void CompactionWalk::copy_into_frame(Found found) {
   const int db = frozen_name_.first;
   FrozenCopy& frozen = *frozen_copy_;
   if (frozen.write_slice(deadline_us_)) return;
-  ASSERT(records_.empty());  // A1: no copy is counted and not yet appended
+  ASSERT(records_.empty());  // records must reach the AOF in sequence number order (A1)
   count_copy(*found.entry, frozen.value_bytes());
   const LogLocation location = home().locations().count(Area::kStream);
   home().set_location(db, found, frozen.has_changes() ? location.changed() : location);
@@ -554,7 +561,7 @@ void CompactionWalk::append_others(size_t index, Bytes records) {
 }
 
 void CompactionWalk::append(size_t index, Bytes records) {
-  ASSERT(server_.shards[index]->lock.held());  // K1
+  ASSERT(server_.shards[index]->lock.held());  // orders copies among clients' writes (K1)
   if (records.empty()) return;
   uint32_t serial = 0;
   stream_.append(records, wall_clock_ms(), FrameHeader::kCompactor, 0, &serial);

@@ -1,34 +1,40 @@
-// The walk of the compactor over all keys, shard by shard. For each key it ensures that a start
-// finds the value without the files that the compaction deletes.
+// Walks over all keys for an AOF compaction, and copies each value whose record will be deleted.
+// A restart replays the newer files in full, beginning at the *replay start* (`from` in the code).
+// From older files, it loads only the records that the walk has marked as live.
 //
-//   the key's whole record is                     the walk
-//   in the stream, in `from` or later             does nothing
-//   in a file that stays, and nothing changed     marks the record
-//   in a file that has the values as of `from`    marks it, changed or not
-//   in a chosen file, and nothing changed         copies the value to a kept file, and marks that
-//   unknown, or older than a change               copies the value into the stream
+//   Where is the key's last full value?          Changed since?  What the walk does
+//   in the replay start or a later file          yes or no       nothing
+//   in a file of the values at the replay start  yes or no       marks the record
+//   in another file that stays                   no              marks the record
+//   in a file to be deleted                      no              writes and marks a .kept copy
+//   any other case, or the place is unknown                      appends the value to the AOF
 //
-//   K1  A copy is appended to the stream while its shard is held. So it stands in the right order
-//       among the changes of its key. Only a value that was the same at `from` may go elsewhere.
-//   K2  A mark names the database that the key's table had at `from`, since a start repeats each
-//       SWAPDB from there on. The walk follows tables in the same way.
-//   K3  Expired keys are kept too, as long as they are in memory. They are there again if the
-//       system's clock is set back. Keys of a map without persistence are not kept.
-//   K4  A key that RENAME or MOVE has made without a whole record has no location, since a start
-//       may lack its source. The walk comes back to it before the compaction ends.
-//   K5  A large value goes into the stream in parts (value_parts.h). The key has the location of
-//       the last one so far, and the walk remembers the others. So a walk that is aborted within a
-//       value must call drop_partial_copy(). A start finds the others again (fragment_tracker.h).
-//   K6  Cold values that need a copy are read in batches, between two slices. Their keys are judged
-//       again afterwards. The walk does not pass a key whose value it can neither read nor evict.
-//   K7  Any other large collection is frozen, and serialized in slices (frozen_copy.h). It may be
-//       appended in one frame with the changes since its first slice, and K1 holds for that frame.
-//       Or it is appended in pieces, K1 holds for their opening, and the walk remembers them like
-//       parts. If the copy is spoiled, the key is judged again. It is copied at once after one
-//       attempt for a frame, or three for pieces.
+// The second row means files whose keys' later changes are all replayed (Fate::kFresh).
 //
-// A slice holds its shard for about 50 us, or for 128 KB of copies. Owner: the thread that holds
-// the shard of the slice; swap_databases() and begin() hold all.
+//   K1  A copy is appended to the AOF while its shard is locked, so it is in order among its key's
+//       changes. Only a value unchanged since the replay start may go to a .kept file instead.
+//   K2  A live record is marked with the database number that its key had at the replay start,
+//       since a restart repeats each later SWAPDB. So the walk tracks each SWAPDB too.
+//   K3  Expired keys are kept too, as long as they are in memory. They become valid again if the
+//       system's clock is set back. Keys of a map (key prefix) without persistence are not kept.
+//   K4  RENAME and MOVE may log only the command, and the compaction may delete the source key's
+//       record. So the target key's location (its pointer into the AOF) is cleared, and the walk
+//       copies that key at the end.
+//   K5  A large hash, set or sorted set is copied in parts (value_parts.h). The key points to the
+//       newest part, and the walk remembers the earlier ones. A walk that is aborted within a value
+//       must call drop_partial_copy(), or the key would point to an incomplete copy. A restart
+//       finds the earlier parts again (fragment_tracker.h).
+//   K6  Values in the disk tier that need a copy are read in batches, with no shard locked. Their
+//       keys may change meanwhile, so they are looked up again. An unreadable value is evicted. If
+//       that fails too, the walk stops.
+//   K7  Any other large collection is copied from a copy-on-write snapshot, in slices. It goes into
+//       the AOF as one frame, or as several records, called pieces (frozen_copy.h). The frame, or
+//       the record that opens the pieces, is ordered among the key's changes (K1). If a change
+//       invalidates the copy, the walk visits the key again. After one failed attempt for a frame,
+//       or three for pieces, the walk copies the whole value without unlocking the shard.
+//
+// The walk works in slices, each of which locks one shard for about 50 us or 128 KB of copies.
+// Owner: the thread that holds that shard. swap_databases() and begin() need all shards.
 #pragma once
 
 #include <atomic>
@@ -60,56 +66,60 @@ class FrozenCopy;
 class CompactionWalk {
  public:
   enum class Kind : uint8_t {
-    kSurvey,        // only counts
-    kGenerational,  // as above
-    kFull,          // copies every key into the stream
+    kSurvey,        // only counts the live bytes in each file
+    kGenerational,  // copies only the keys that need it (see the table above)
+    kFull,          // appends a copy of every key to the AOF
   };
   struct Plan {
-    LiveRecords* live_records = nullptr;  // nullptr in a full walk
-    KeptFiles* kept = nullptr;            // nullptr: survivors go into the stream
-    int64_t used_since_ms = 0;            // monotonic: later uses of a key are noted in its mark
+    LiveRecords* live_records = nullptr;  // nullptr if all keys are copied (kFull)
+    KeptFiles* kept = nullptr;            // if nullptr, all copies go to the AOF's .log files
+    // A restart treats the keys accessed since this monotonic time as recently used.
+    int64_t used_since_ms = 0;
   };
-  struct Counts {  // bytes of records
+  struct Counts {  // in bytes: `living` counts all live records, `kept` the copies in .kept files
     uint64_t living = 0;
-    uint64_t appended = 0;  // to the stream
+    uint64_t appended = 0;  // copied into the AOF's .log files
     uint64_t kept = 0;
-    uint64_t unplaced = 0;  // a survey: the part of `living` that the compaction after it must copy
+    uint64_t unplaced = 0;  // kSurvey: the live values that have no up-to-date AOF record
   };
 
   CompactionWalk(Server& server, LogStream& stream, DrainRoom& drain_room);
   ~CompactionWalk();
 
   // -- REQUIRES: all shards are held
-  // Takes over what the start has seen.
+  // Remembers the SWAPDBs and the multi-record values that startup has found in the AOF.
   void resume_after(const SwapHistory& swaps, const std::vector<FragmentedValue>& fragmented);
-  // Call it where a new file begins. `from` is a serial, and counts only for kGenerational.
+  // Starts a walk. Call it when a new AOF file is opened. `from` is the first file that a restart
+  // will replay after a kGenerational compaction.
   void begin(Kind kind, uint32_t from);
   void forget_swaps_before(uint32_t serial) { swaps_.forget_before(serial); }
-  // Copies the keys of K4 that are left, each at once. From here on the stream is complete.
-  // False: a cold value cannot be read, so its key is still left.
+  // Ends the walk by copying the keys that RENAME or MOVE has created meanwhile (K4). Returns false
+  // if a value cannot be read from the disk tier. Another call then retries that key.
   bool end();
-  void swap_databases(uint32_t serial, int a, int b);  // `serial`: the file that has the SWAPDB
+  void swap_databases(uint32_t serial, int a, int b);  // notes a SWAPDB in the AOF file `serial`
 
   // -- REQUIRES: this shard is held
-  // These two choose what slice() visits next: all keys of the shard, or those of K4.
+  // These two choose the keys that slice() visits next. begin_shard() chooses all keys of the
+  // shard. begin_moved_keys() chooses only the targets of RENAME or MOVE during the walk (K4).
   void begin_shard(size_t index, const Plan& plan);
-  bool begin_moved_keys(size_t index);              // false: there are none
-  bool slice();                                     // false: it has reached the end
-  void append_others(size_t index, Bytes records);  // copies of side data
+  bool begin_moved_keys(size_t index);  // returns false if no key has moved
+  bool slice();                         // visits some keys; returns false when none is left
+  void append_others(size_t index, Bytes records);  // appends non-key data, such as functions
   void note_moved_in(int db, const Key& key);
-  void note_moved_out(int db, const Key& key);  // so that the list of K4 stays short
-  void note_changes(const Effects& effects);    // K7
-  void spoil_partial_copy();                    // the value is copied again from its first part
-  void drop_partial_copy();                     // a walk that is aborted must call it (K5)
-  void drop_frozen_copy();                      // a walk that is aborted must call it
+  void note_moved_out(int db, const Key& key);  // forgets a key that was renamed or moved away
+  void note_changes(const Effects& effects);    // tracks writes to a value being copied (K7)
+  void spoil_partial_copy();                    // restarts the copy of a half-copied value
+  void drop_partial_copy();                     // abandons a half-copied value on an abort (K5)
+  void drop_frozen_copy();                      // abandons a large value's snapshot on an abort
 
-  // -- the compactor's thread, between two slices (K6, K7)
+  // -- the compactor's thread calls these between two slice() calls, with no shard locked (K6, K7)
   void make_room();
-  bool is_urgent() const;  // a pause would make the memory of a frozen copy grow
-  void read_ahead();       // waits for the disk, if the next slice needs that
-  void drop_loads();       // frees the values that were read
-  void read_samples() { cold_documents_.correct(home(), &counts_.living); }  // after each slice
-  // Why the last slice has stopped at a key. The next one tries it again. Empty: it has not.
+  bool is_urgent() const;  // a large value's snapshot holds much memory, so do not pause
+  void read_ahead();       // reads the values that the next slice() needs from the disk tier
+  void drop_loads();       // frees the values that read_ahead() has read
+  // Corrects the estimated AOF size of JSON documents in the disk tier. Call it after each slice.
+  void read_samples() { cold_documents_.correct(home(), &counts_.living); }
+  // The error if the last slice() could not read a value from the disk tier, or else empty.
   const std::string& obstacle() const { return obstacle_; }
 
   const Counts& counts() const { return counts_; }
@@ -120,7 +130,7 @@ class CompactionWalk {
   struct Parts {                             // the records of one large value
     std::vector<uint64_t> numbers;
     uint64_t bytes = 0;
-    bool is_seen = true;  // by this walk
+    bool is_seen = true;  // the key still existed when this compaction scanned the shard
   };
   struct PartialCopy {  // a value that is being copied in parts
     Name name;
@@ -130,8 +140,8 @@ class CompactionWalk {
   };
   enum class ColdBatch : uint8_t { kGathers, kAwaitsRead, kIsRead };
   struct ShardState {
-    std::set<Name> moved;              // K4. Each has a large value, or had one
-    std::map<uint64_t, Parts> parted;  // by the number of the last part
+    std::set<Name> moved;              // targets of RENAME or MOVE that must be visited again (K4)
+    std::map<uint64_t, Parts> parted;  // multi-record values, by the last record's sequence number
   };
 
   Keyspace& home() const { return server_.shards[shard_]->keyspace; }
@@ -161,11 +171,14 @@ class CompactionWalk {
 
   Server& server_;
   LogStream& stream_;
-  DrainRoom& drain_room_;  // Each walk renews it, since some keys come and go without records.
+  // Each pop appends to the AOF, so emptying the large collections takes disk space. This object
+  // estimates how much. Each compaction measures those collections again.
+  DrainRoom& drain_room_;
   std::vector<ShardState> shards_;
   SwapHistory swaps_;
-  std::vector<uint16_t> at_from_;  // By today's database: the one that its table had at `from`.
-  // Their ratio estimates the size of a collection's record. They sum up all copies.
+  // For each database, its number before the SWAPDBs that a restart will replay.
+  std::vector<uint16_t> at_from_;
+  // The sizes of all copied collections, in memory and in the AOF. estimate() uses their ratio.
   uint64_t collection_bytes_ = 1, collection_record_bytes_ = 1;
 
   // -- the current walk
@@ -178,18 +191,18 @@ class CompactionWalk {
   // -- the current shard
   size_t shard_ = 0;
   bool is_at_moved_keys_ = false;
-  std::vector<std::optional<Position>> cursors_;  // by database; nothing: that one is done
-  std::set<Name> waiting_;                        // for a later slice: of one segment, or moved
+  std::vector<std::optional<Position>> cursors_;  // scan position by database; nullopt at the end
+  std::set<Name> waiting_;  // keys that the scan has put off, such as large values
   std::optional<PartialCopy> partial_copy_;
   std::unique_ptr<FrozenCopy> frozen_copy_;
   Name frozen_name_;
   Parts frozen_pieces_;
-  int spoiled_copies_ = 0;                           // earlier attempts for that key
-  std::atomic<const Shard*> frozen_shard_{nullptr};  // the holders of all shards read it
+  int spoiled_copies_ = 0;  // how often writes have invalidated the copy of the key frozen_name_
+  std::atomic<const Shard*> frozen_shard_{nullptr};  // frozen_copy_'s shard; any thread may read it
   ColdBatch cold_batch_ = ColdBatch::kGathers;
-  std::set<Name> cold_;  // the keys of that batch
+  std::set<Name> cold_;  // keys whose values are read from the disk tier in one batch
   ReadAhead gathered_, read_;
-  int64_t gathers_since_ms_ = 0;  // monotonic
+  int64_t gathers_since_ms_ = 0;  // the monotonic time when `cold_` got its first key
 
   // -- the current slice
   int64_t now_ms_ = 0;       // Unix

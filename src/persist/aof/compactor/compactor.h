@@ -1,43 +1,31 @@
-// The compactor of the AOF, on a thread of its own. A compaction ensures that a start needs only
-// the stream from some file on, and the marked records of older files. The log's thread then
-// deletes the rest. src/persist/aof/compactor/README.md describes it as a whole.
+// Compacts the AOF on a background thread. A compaction walks over all keys, copies some values,
+// and marks the old records that are still live in bitmaps. Old files without a live record are
+// then deleted. A restart loads the marked records, and replays the newer files in full. The first
+// of those newer files is the *replay start* (`from` in the code). README.md has the design.
 //
-//   G1  Each walk (compaction_walk.h) begins a new file, while all shards are held.
-//   G2  A full compaction copies all keys, and `from` is its own beginning. It is asked for, or
-//       follows whatever invalidates the locations of keys (W7, K5).
-//   G3  In a generational compaction, `from` is the beginning of the walk before, which has also
-//       counted what lives in the files to choose from. If there was none, or it is too long ago, a
-//       survey comes first. So `from` rises with each compaction, which tells a start which one is
-//       the newest. The steps of G11 are the exception.
-//   G4  Each compaction copies all side data (server_state/side_data.h).
-//   G5  What a compaction appends to the stream waits for the disk as all else does, and for the
-//       thread that sends changes to replicas, which passes it over. It sleeps while 8 MiB are
-//       waiting or three files are not synced, and copies six times as much as others write, but at
-//       least 16 MiB a second. If the log grows too much meanwhile, it goes first: then commands
-//       that write pause at 8 MiB, and it sleeps at 32 (compaction_pace.h).
-//   G6  A compaction whose kept files fail ends without effect. The next one copies into the
-//       stream.
-//   G7  A compaction waits at a cold value that it cannot read (K6), and counts as failed
-//       meanwhile. It deletes no file, so the last good copy stays. To begin anew would copy all
-//       keys each time.
-//   G8  A compaction leaves the reserve of the disk free, unless no command that needs space is
-//       served anyway: the disk is low or has failed, or a start or a shutdown waits. It does not
-//       begin if its copies would not fit, and stops as soon as the rest of them does not.
-//   G9  On a low disk, compactions reclaim the garbage in rounds, whatever the thresholds say. A
-//       round copies only what fits, and runs only if it frees more than that.
-//   G10  A compaction that stops for lack of room gives its space back. Its kept files are deleted.
-//       Its copies in the stream lie between changes, so the same rounds reclaim the records that
-//       they replace. A log that does not count yet begins anew. If clients take the disk below
-//       its reserve first, a compaction whose rest fits goes on, as G8 allows.
-//   G11  If the changed values do not fit at once, a compaction goes in steps. A step moves `from`
-//       only past the files whose changed values it copies. If it leaves `from` as it was, the
-//       marks of changed keys hold too. Its marks always begin in a later file than those before,
-//       which tells a start which step is the newest. A step empties whole files, so a small
-//       reserve on a small disk gets small files. Steps go only as far as they gain room in the
-//       end.
-//   G12  If the reserve stops a snapshot, the rounds of G9 run although the disk is not low.
-//   G13  A compaction may use the room that is kept for pops only if a copy of all large
-//       collections fits. Otherwise it could run out of room, and leave too little for the pops.
+// Other files cite the following rules by their numbers:
+//
+//   G1  Each walk over the keys (compaction_walk.h) opens a new AOF file, with all shards locked.
+//   G2  A full compaction copies all keys, so its own first file is the replay start. It runs on
+//       request, and when the keys' pointers into the AOF are invalid, as after a failed write
+//       (W7, K5).
+//   G3  A generational compaction copies only some keys. Its replay start is the file that the
+//       previous walk opened. That walk also counted the live bytes of each file. If those counts
+//       are out of date, a walk that only counts (a survey) runs first. Each compaction moves the
+//       replay start forward, except that a partial compaction (G11) may leave it unchanged.
+//   G4  Each compaction copies all data other than keys, like functions (server_state/side_data.h).
+//   G5  A compaction is throttled. It copies six times as much as clients write, but at least
+//       16 MiB a second. It sleeps while three files await fsync, or while 8 MiB of the AOF wait
+//       for the disk or for the thread that feeds replicas. If the AOF grows too much, the
+//       compaction gets priority (compaction_pace.h). Writing clients then pause when 8 MiB are
+//       waiting, and the compaction sleeps only when 32 MiB are waiting.
+//   G6  A compaction that cannot write its .kept files (kept_files.h) ends without effect. The next
+//       one appends its copies to the AOF's stream of changes instead.
+//   G7  If a value cannot be read from the disk tier (K6), the compaction reports a failure and
+//       keeps retrying that read. It deletes no file, so the value's last good copy stays. It does
+//       not start over, because that would copy all keys each time.
+//
+// room_planner.h has the rules G8 to G13, for a disk that is short of space.
 #pragma once
 
 #include <atomic>
@@ -54,6 +42,7 @@
 #include "persist/aof/compactor/compaction_walk.h"
 #include "persist/aof/compactor/file_choice.h"
 #include "persist/aof/compactor/live_records.h"
+#include "persist/aof/compactor/room_planner.h"
 #include "persist/aof/writer/log_stream.h"
 #include "persist/aof/writer/log_writer.h"
 #include "persist/change_feed.h"
@@ -61,103 +50,93 @@
 
 namespace cobnut::aof {
 
-// The plain size of all keys and values that the AOF holds.
+// Returns the uncompressed size of all keys and values that the AOF holds.
 uint64_t entry_bytes(const Server& server);
 
 class Compactor {
  public:
   using Kind = CompactionWalk::Kind;
-  struct Limits {
-    uint64_t least_bytes = 0;  // auto-aof-rewrite-min-size
-    uint64_t percent = 0;      // auto-aof-rewrite-percentage
-  };
 
-  // `on_end`: called on the compactor's thread after each compaction that was not aborted.
+  // `on_end` is called on the compactor's thread after each compaction that was not aborted.
   Compactor(Server& server, ChangeFeed& feed, LogWriter& writer, std::function<void()> on_end);
   ~Compactor() { end(); }
 
-  Status start();  // the thread, which then waits. REQUIRES: one caller at a time
-  // Takes over the log that the start has loaded. `has_locations`: the keys know their records in
-  // it.
+  Status start();  // Starts the idle thread. REQUIRES: one caller at a time
+  // Call it after startup has loaded an AOF of `bytes`. `has_locations` says that each loaded key
+  // points to its record in that AOF.
   void resume_after(uint64_t bytes, bool has_locations);
 
   // -- any thread
-  void set_limits(const Limits& limits);
+  void set_limits(const Options& options);
   bool is_due();             // the log has grown enough for a compaction, or the disk needs one
-  void fit_files_to_disk();  // chooses the size of the files from now on (G11)
+  void fit_files_to_disk();  // keeps AOF files small enough to copy on a nearly full disk (G11)
   bool trusts_locations() const { return trusted_incarnation_.load() == writer_.incarnation(); }
-  uint64_t estimate_living() const;         // bytes that a full compaction would copy
-  std::string obstacle();                   // why the compaction waits (G7); empty: it does not
-  CompactionWalk& walk() { return walk_; }  // the caller must hold a shard
+  uint64_t estimate_living() const;  // estimates the live data, which a full compaction copies
+  std::string obstacle();  // names the value that a compaction cannot read (G7), or is empty
+  CompactionWalk& walk() { return walk_; }  // the caller must hold a shard lock
 
   // -- any thread. REQUIRES: start() has succeeded, or there is no log yet
-  // Requests a compaction. If one is running, another follows it. Returns the number of this
-  // request.
+  // Requests a compaction. If one is running, another follows. Returns a number for has_served().
   uint64_t begin(Kind kind = Kind::kFull);
-  void begin_step(uint64_t bytes);  // as AppendOnlyLog::begin_compaction_step()
-  // Whether a compaction has ended that began after the request.
+  void begin_step(uint64_t bytes);  // Requests a partial compaction (G11) of at most `bytes`.
+  // Whether a compaction has both begun and completed since begin() returned `request`.
   bool has_served(uint64_t request) const { return served_.load() >= request; }
-  void cancel();  // the log is turned off
-  void end();     // for good. REQUIRES: the loops still run, unless there was no compaction
-  // Somebody waits for the end of the next compaction: it is not throttled as G5 says.
+  void cancel();  // Aborts the compaction, because the log is being turned off.
+  void end();     // Stops the thread. If it has ever compacted, the event loops must still run.
+  // Lifts the rate limit (G5) until the next compaction completes. Call it when waiting for one.
   void hurry() { hurries_.store(true); }
-  // A start or a shutdown waits, so compactions may use the reserve (G8).
+  // Call it when startup or shutdown waits for the compaction. The compaction may then fill the
+  // disk space that min-free-disk normally keeps free (G8).
   void set_awaited(bool is_awaited) { is_awaited_.store(is_awaited); }
-  uint64_t shortages() const { return shortages_.load(); }  // compactions that have lacked room
+  uint64_t shortages() const { return shortages_.load(); }  // compactions that lacked disk space
 
  private:
   static constexpr uint64_t kNoIncarnation = UINT64_MAX;
   enum class Outcome : uint8_t {
     kEnded,
-    kStepped,  // one step of G11 has ended
+    kStepped,  // a partial compaction has ended, and more may follow (G11)
     kAborted,
     kKeptFilesFailed,
-    kNoRoom,         // it has copied nothing
-    kOutOfRoom,      // it has stopped on its way
+    kNoRoom,         // the disk was too full to begin, so nothing was copied
+    kOutOfRoom,      // the disk filled up during the compaction
     kNothingToFree,  // the disk is low, and the log has no garbage that is worth a compaction
   };
   class Pace;
-  // What a walk leaves for the next compaction (G3).
+  // The live bytes of each AOF file. The next compaction chooses the files to delete by them (G3).
   struct Survey {
-    uint32_t serial;  // names the file that the walk began
+    uint32_t serial;  // identifies the AOF file that was opened when the count began
     LiveRecords live_records;
     uint64_t living;
-    std::set<FileName> fresh;  // the kept files that it has made
-    uint64_t unplaced = 0;     // as in CompactionWalk::Counts
-  };
-  struct RoomPlan {
-    std::set<FileName> chosen;
-    uint64_t copies = 0;             // bytes
-    std::optional<Outcome> refusal;  // why the compaction does not begin
-    uint32_t step_from = 0;          // a serial; 0: it is no step
-  };
-  struct FilesOnDisk {
-    Inventory inventory;
-    // As older_files(), but with `is_shared`. The files before `from` come first, and then the
-    // stream in its order.
-    std::vector<OlderFile> older;
-  };
-  // How things stood when a compaction last lacked room, or left the disk low.
-  struct Setback {
-    bool has_failed;
-    bool was_low;
-    int64_t until_ms;  // monotonic: no attempt begins before
-    uint64_t free, entry_bytes, changes;
+    std::set<FileName> fresh;  // the .kept files that were written during the count
+    uint64_t unplaced = 0;     // bytes of values that have no up-to-date record in the AOF
   };
 
   // -- compactor.cc: when compactions run
+  std::optional<bool> is_due_for_room();
+  bool is_last_chance() const;
   void run();
   void compact(bool was_asked, uint64_t request);
   void note_outcome(Outcome outcome, uint64_t request);
+  void note_shortage(bool was_asked);
   void log_end(bool was_full, int64_t took_ms) const;
   void note_obstacle(const std::string& obstacle);
   uint64_t changes() const;
+  void check_requests() const NEEDS(mutex_);
+  void check_invariants() const;
   bool stopped() const { return worker_.is_stopping() || cancelled_.load(); }
+
+  // -- compactor.cc: the measurements that the planner works from
+  void decide_on_reserve(uint64_t reserves);
+  uint64_t room() const;  // bytes that the compaction may still write
+  bool has_room_for(uint64_t copies) { return planner_.fits(copies, room()); }
+  SurveyedLog surveyed_log(const Survey& seen) const;
 
   // -- compactor_run.cc: one compaction
   Outcome full_compaction();
   Outcome generational_compaction(bool reclaims);
   Outcome single_step(uint64_t bytes);
+  Outcome reclaim(bool has_freed = false);
+  void give_space_back(Outcome outcome);
   Outcome copy_and_mark(const Survey& seen, const std::optional<RoomPlan>& plan);
   bool survey();
   std::optional<LogWriter::Compaction> begin_walk(Kind kind, uint32_t from = UINT32_MAX);
@@ -179,62 +158,36 @@ class Compactor {
                       Pace& pace);
   void forget_deleted_files(uint32_t from);
 
-  // -- compactor_room.cc: a disk that is short of space
-  static bool lacks_room(Outcome outcome) {
-    return outcome == Outcome::kNoRoom || outcome == Outcome::kOutOfRoom;
-  }
-  void decide_on_reserve(uint64_t reserves);
-  uint64_t room() const;  // bytes that the compaction may still write
-  bool has_room_for(uint64_t copies);
-  RoomPlan plan_for_room(const Survey& seen, bool reclaims);
-  uint64_t bytes_of_marks(size_t files) const;
-  FilesOnDisk files_on_disk(const Survey& seen) const;
-  RoomPlan plan_within(uint64_t room, const Survey& seen, const FilesOnDisk& files,
-                       bool reclaims) const;
-  std::optional<RoomPlan> plan_step(const Survey& seen, const FilesOnDisk& files, size_t files_max,
-                                    uint64_t copies_max) const;
-  Outcome reclaim(bool has_freed = false);
-  void give_space_back(Outcome outcome);
-  void note_shortage(bool was_asked);
-  void note_setback(Outcome outcome, bool was_asked, int64_t took_ms);
-  std::optional<Setback> setback() const;
-  bool is_over(const Setback& setback, const DiskReading& disk) const;
-  std::optional<bool> is_due_for_room();
-  bool is_due_for_snapshot();
-  bool is_last_chance() const;
-
   Server& server_;
   ChangeFeed& feed_;
   LogStream& stream_;
   LogWriter& writer_;
   const std::function<void()> on_end_;
   CompactionWalk walk_{server_, stream_, writer_.drain_room()};
+  RoomPlanner planner_;
 
   // the compactor's thread
-  uint64_t incarnation_ = 0;  // the writer's, when the walk began
+  uint64_t incarnation_ = 0;  // writer_.incarnation() when the current walk over the keys began
   std::optional<Survey> seen_;
-  std::set<FileName> far_behind_;              // as LogLocations names them
-  std::map<uint32_t, uint32_t> kept_serials_;  // the youngest record's, by kept file
-  uint32_t ended_from_ = 0;  // a serial: `from` of the last compaction that has ended
+  // Files to compact now. Keys store only the low bits of a record's number, and the numbers in
+  // these files are so old that those bits would soon be ambiguous.
+  std::set<FileName> far_behind_;
+  std::map<uint32_t, uint32_t> kept_serials_;  // .kept file -> newest .log file it has data from
+  uint32_t ended_from_ = 0;  // the file where replay begins, as of the last completed compaction
   uint32_t next_kept_ = 1;
-  bool may_keep_ = true;            // G6
-  int64_t previous_began_ms_ = 0;   // monotonic
-  bool is_disk_low_ = false;        // when the compaction began, or met the reserve
-  bool spares_pops_ = false;        // G13
-  uint64_t kept_free_ = 0;          // bytes that it leaves if it uses the reserve
-  uint64_t needed_ = 0;             // the least room that lets it get on, in bytes
-  uint64_t logged_needed_ = 0;      // the same, as the server log has last shown it
-  uint64_t began_entry_bytes_ = 0;  // entry_bytes() when its last walk was about to begin
+  bool may_keep_ = true;           // false after a write to a .kept file has failed (G6)
+  int64_t previous_began_ms_ = 0;  // monotonic
 
   // any thread
   std::atomic<uint64_t> least_bytes_{0}, percent_{0};
-  // The locations of keys are valid while the writer has this incarnation.
+  // The keys' pointers to their AOF records are valid only while writer_.incarnation() equals this.
+  // That counter rises whenever the AOF is restarted or interrupted, as by a failed write.
   std::atomic<uint64_t> trusted_incarnation_{kNoIncarnation};
-  std::atomic<uint64_t> changes_seen_{0};  // changes() when the last walk began
+  std::atomic<uint64_t> changes_seen_{0};  // clients' AOF bytes as of the last scan of all keys
   std::atomic<uint64_t> asked_step_bytes_{0};
   std::atomic<bool> cancelled_{false};
   std::atomic<bool> hurries_{false};
-  std::atomic<bool> reclaims_next_{false};  // G12
+  std::atomic<bool> reclaims_next_{false};  // a snapshot lacked disk space, so free some (G12)
   std::atomic<bool> is_awaited_{false};
   std::atomic<uint64_t> served_{0}, shortages_{0};
   mutable Mutex mutex_;
@@ -242,7 +195,6 @@ class Compactor {
   bool wants_full_ GUARDED_BY(mutex_) = false;
   uint64_t requests_ GUARDED_BY(mutex_) = 0;
   std::string obstacle_ GUARDED_BY(mutex_);
-  std::optional<Setback> setback_ GUARDED_BY(mutex_);
   Worker worker_;
 };
 

@@ -1,4 +1,4 @@
-// One compaction of the compactor (compactor.h).
+// Carries out one compaction. compactor.cc decides when.
 #include <algorithm>
 #include <chrono>
 #include <thread>
@@ -10,14 +10,13 @@
 #include "executor/locks/shard_guard.h"
 #include "persist/aof/compactor/compaction_pace.h"
 #include "persist/aof/compactor/compactor.h"
-#include "server_state/feature_table.h"
 
 namespace cobnut::aof {
 namespace {
 
-constexpr uint64_t kWaitingMost = 8 << 20;  // it sleeps while more bytes wait to be written
+constexpr uint64_t kWaitingMost = 8 << 20;  // a compaction sleeps while more bytes are unwritten
 constexpr uint64_t kWaitingMostWhenLate = 32 << 20;
-constexpr size_t kClosedFilesMost = 2;  // so that its copies make no reply wait for a sync
+constexpr size_t kClosedFilesMost = 2;  // a compaction sleeps while more files await their fsync
 constexpr uint64_t kLeastBytesPerMs = (16 << 20) / 1000;
 constexpr std::chrono::milliseconds kPollInterval{1};
 constexpr LogLocation::Area kAllAreas[] = {LogLocation::Area::kStream, LogLocation::Area::kYoung,
@@ -27,12 +26,14 @@ FileHeader::Kind kind_of_files_in(LogLocation::Area area) {
   return area == LogLocation::Area::kStream ? FileHeader::Kind::kLog : FileHeader::Kind::kKept;
 }
 
-// A file as LogLocations names it: by its serial if it is of the stream.
+// Returns the name by which the keys' AOF pointers (LogLocations) know this file. They identify a
+// .log file by its in-memory serial number, which can differ from the number in its name on disk.
 FileName as_in_locations(FileName name, const Inventory::File& file) {
   return {name.kind, name.kind == FileHeader::Kind::kLog ? file.serial : name.number};
 }
 
-// The files whose records are so far behind that locations would soon fail to tell their numbers.
+// Adds to `files` the AOF files whose records are so old that they must be copied now. A key stores
+// only the low bits of its record's sequence number, and those bits would soon wrap around.
 void note_far_behind(const LogLocations& locations, std::set<FileName>& files) {
   for (const LogLocation::Area area : kAllAreas) {
     for (const LogLocations::Run& run : locations.runs(area)) {
@@ -48,7 +49,7 @@ std::set<FileName> names_of(const Inventory& files) {
   return names;
 }
 
-// Returns the serial of the file in which the marks begin; 0: there are none.
+// Appends the bitmaps of live records to the AOF. Returns the first file that got one, or 0.
 uint32_t append_marks_of(LiveRecords& live_records, LogStream& stream) {
   uint32_t first = 0;
   live_records.write_marks([&](Bytes records) {
@@ -61,10 +62,10 @@ uint32_t append_marks_of(LiveRecords& live_records, LogStream& stream) {
 
 }  // namespace
 
-// Throttles the compaction (G5), and watches its room on the disk (G8).
+// Throttles the compaction (G5), and stops it when the disk lacks space for its copies (G8).
 class Compactor::Pace {
  public:
-  // `planned`: the bytes that it expects to copy. A survey has none, and needs no room.
+  // The compaction expects to copy `planned` bytes. Pass nullopt if it only counts live data.
   Pace(Compactor& compactor, std::optional<uint64_t> planned)
       : compactor_(compactor),
         planned_(planned),
@@ -80,13 +81,15 @@ class Compactor::Pace {
   Pace(const Pace&) = delete;
   Pace& operator=(const Pace&) = delete;
 
-  // Decides who goes first from now on. True: the compaction, false: the clients that write.
+  // Gives the compaction priority over writing clients if the AOF has grown too much, and takes it
+  // away otherwise. Returns whether the compaction has priority.
   bool look() {
     const bool late = has_become_late();
     compactor_.writer_.set_late_compaction(late);
     return late;
   }
-  // After a slice. One that has copied nothing has no reason to wait for the disk.
+  // Call it after each batch of keys. It sleeps while the compaction is ahead of its rate limit,
+  // unless that batch has copied nothing.
   void keep() {
     yield_core();
     check_room();
@@ -97,7 +100,7 @@ class Compactor::Pace {
     }
   }
   bool goes_on() const { return !compactor_.stopped() && !is_out_of_room_; }
-  // REQUIRES: the walk has not reached its end.
+  // Says why the compaction has stopped. REQUIRES: it has not visited all keys.
   Outcome failure() const {
     const bool is_valid = compactor_.writer_.incarnation() == compactor_.incarnation_;
     return is_out_of_room_ && is_valid && !compactor_.stopped() ? Outcome::kOutOfRoom
@@ -108,7 +111,7 @@ class Compactor::Pace {
   void check_room() {
     constexpr int64_t kCheckEveryMs = 10;
     constexpr uint64_t kCheckEveryBytes = 64 << 10;
-    constexpr uint64_t kMarginBytesMax = 512 << 10;  // for the copies until the next check
+    constexpr uint64_t kMarginBytesMax = 512 << 10;  // covers what is copied between two checks
     if (!planned_) return;
     const int64_t now_ms = monotonic_clock_ms();
     if (now_ms < checks_at_ms_ && copied() < checks_at_bytes_) return;
@@ -117,20 +120,22 @@ class Compactor::Pace {
     const uint64_t rest = *planned_ - std::min(*planned_, copied());
     const uint64_t margin = std::min(std::max(copied(), *planned_) / 16, kMarginBytesMax);
     if (compactor_.room() > rest + margin) return;
-    // A large frame takes space while it is written, and counts as waiting until its last byte.
+    // room() counts a write in progress twice, as used and as queued. So wait, and measure again.
     await_appended_frames();
-    // G8. Beside large collections, the disk becomes low before the compaction lacks room.
-    if (!compactor_.is_disk_low_ && compactor_.writer_.read_disk().drain_reserve() > 0)
+    // Clients' writes are refused below min-free-disk plus the space set aside for commands like
+    // LPOP (drain_reserve()). If the disk is that full now, let the compaction use both (G8).
+    if (!compactor_.planner_.is_disk_low() && compactor_.writer_.read_disk().drain_reserve() > 0)
       compactor_.decide_on_reserve(1);
     if (compactor_.room() <= margin && goes_on()) follow_clients_into_reserve(margin);
     is_out_of_room_ |= compactor_.room() <= rest + margin;
   }
 
-  // G10. Values that grow during the walk take it beyond its plan, up to the reserve. Its copies
-  // in the stream would not come back at once, so clients that go on writing are held anyway (W13).
+  // Lets the compaction go below min-free-disk if clients are filling the disk (G10). The remaining
+  // copies must fit on the disk. Aborting would free no space at once, so it would not help the
+  // clients that wait for space (W13).
   void follow_clients_into_reserve(uint64_t margin) {
     constexpr int64_t kPatienceMs = 1000;
-    if (compactor_.is_disk_low_ || written_by_others() == 0 ||
+    if (compactor_.planner_.is_disk_low() || written_by_others() == 0 ||
         compactor_.walk_.counts().kept > margin)
       return;
     const int64_t until_ms = monotonic_clock_ms() + kPatienceMs;
@@ -138,7 +143,7 @@ class Compactor::Pace {
       std::this_thread::sleep_for(10 * kPollInterval);
     const uint64_t most = *planned_ + written_by_others() + margin;
     compactor_.decide_on_reserve(1);
-    compactor_.is_disk_low_ &= compactor_.room() + copied() > most;
+    if (compactor_.room() + copied() <= most) compactor_.planner_.stay_out_of_reserve();
   }
 
   // Waits until the frames so far are written, unless the disk is full or has failed.
@@ -169,8 +174,9 @@ class Compactor::Pace {
     return compactor_.stream_.appended() - appended_ - compactor_.walk_.counts().appended;
   }
 
-  // Looks at all shards only when that may matter: new keys give the log more room. A late
-  // compaction asks after each slice, so a count stays valid for a microsecond per shard.
+  // Whether the AOF has grown so much that the compaction needs priority over clients. The limit
+  // depends on the live data's size, so the function measures that size again before returning
+  // true. A measurement reads all N shards, so it is repeated at most every N microseconds.
   bool has_become_late() {
     CompactionSizes sizes{log_bytes_, alive_, copied(), written_by_others()};
     if (!is_late(sizes)) return false;
@@ -187,9 +193,9 @@ class Compactor::Pace {
   const uint64_t appended_;
   const uint64_t log_bytes_;
   uint64_t copied_before_ = 0;
-  uint64_t alive_ = 0;        // Bytes of all live keys, at the last count.
-  int64_t recounts_us_ = 0;   // monotonic
-  int64_t checks_at_ms_ = 0;  // monotonic
+  uint64_t alive_ = 0;        // The size of the live data, as last measured.
+  int64_t recounts_us_ = 0;   // the monotonic time from which alive_ may be measured again
+  int64_t checks_at_ms_ = 0;  // the monotonic time at which check_room() is due again
   uint64_t checks_at_bytes_ = 0;
   bool is_out_of_room_ = false;
 };
@@ -197,9 +203,10 @@ class Compactor::Pace {
 // ---- the two kinds of compactions
 
 Compactor::Outcome Compactor::full_compaction() {
-  // Small collections take up to four times as much in memory as in the log. A log that does not
-  // count yet is easily deleted, so its first attempt hopes for that.
-  const bool hopes = !writer_.is_whole() && (!setback() || is_awaited_.load());
+  // estimate_living() can be four times too high for small collections. So a first attempt plans
+  // for only a quarter of it, provided that the AOF is new and does not hold all keys yet. If the
+  // disk then fills up, such an AOF can simply start over.
+  const bool hopes = !writer_.is_whole() && (!planner_.has_setback() || is_awaited_.load());
   const uint64_t planned = estimate_living() / (hopes ? 4 : 1);
   if (!has_room_for(planned)) return Outcome::kNoRoom;
   seen_.reset();
@@ -212,7 +219,8 @@ Compactor::Outcome Compactor::full_compaction() {
   return Outcome::kEnded;
 }
 
-// If the disk may lack room, a new survey tells how much the compaction will copy.
+// Copies only the values in the files that are worth deleting. If disk space is tight, it first
+// counts the live bytes of each file again, to plan copies that fit.
 Compactor::Outcome Compactor::generational_compaction(bool reclaims) {
   if (!has_room_for(0)) return Outcome::kNoRoom;
   const bool is_tight = reclaims || !has_room_for(2 * estimate_living());
@@ -221,14 +229,18 @@ Compactor::Outcome Compactor::generational_compaction(bool reclaims) {
   if (!is_recent && !survey()) return Outcome::kAborted;
   const Survey seen = *std::exchange(seen_, std::nullopt);
   if (!is_tight) return copy_and_mark(seen, std::nullopt);
-  const RoomPlan plan = plan_for_room(seen, reclaims);
-  return plan.refusal ? *plan.refusal : copy_and_mark(seen, plan);
+  const SurveyedLog log = surveyed_log(seen);
+  const uint64_t room_now = room();  // first, because it updates last_disk_reading()
+  const RoomPlan plan = planner_.plan(log, writer_.last_disk_reading(), room_now,
+                                      {reclaims, writer_.holds_for_drain()});
+  if (!plan.refusal) return copy_and_mark(seen, plan);
+  return plan.refusal == RoomPlan::Refusal::kNoRoom ? Outcome::kNoRoom : Outcome::kNothingToFree;
 }
 
 Compactor::Outcome Compactor::single_step(uint64_t bytes) {
   if (!survey()) return Outcome::kAborted;
   const Survey seen = *std::exchange(seen_, std::nullopt);
-  const std::optional<RoomPlan> plan = plan_step(seen, files_on_disk(seen), SIZE_MAX, bytes);
+  const std::optional<RoomPlan> plan = plan_step(surveyed_log(seen), SIZE_MAX, bytes);
   if (!plan) return Outcome::kNothingToFree;
   const Outcome outcome = copy_and_mark(seen, plan);
   return outcome == Outcome::kStepped ? Outcome::kEnded : outcome;
@@ -238,7 +250,6 @@ Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
                                             const std::optional<RoomPlan>& plan) {
   const bool is_step = plan && plan->step_from != 0;
   const uint32_t from = is_step ? plan->step_from : seen.serial;
-  stream_.need_format(is_step ? kStepFormat : kSecondFormat);
   const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kGenerational, from);
   if (!compaction) return Outcome::kAborted;
   Pace pace(*this, plan ? plan->copies : estimate_living());
@@ -256,14 +267,16 @@ Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
     return pace.failure();
   auto made = kept.finish();
   if (!made.ok()) {
-    log::warning("aof", "cannot write a .kept file: %s; this compaction has no effect directory=%s",
-                 made.error().c_str(), files->directory.c_str());
+    log::warning("aof", "cannot write a .kept file: {}; this compaction has no effect directory={}",
+                 made.error(), files->directory);
     return Outcome::kKeptFilesFailed;
   }
 
   LogWriter::CompactionResult result{.from = from, .marked = live_records.marked_files()};
   result.marks = append_marks_of(live_records, stream_);
-  if (is_step && result.marks == 0) result.marks = compaction->serial;  // G11
+  // result.marks is the first AOF file with this compaction's bitmaps. A restart uses it to find
+  // the newest partial compaction (G11), so a partial compaction sets it even without any bitmaps.
+  if (is_step && result.marks == 0) result.marks = compaction->serial;
   std::set<FileName> fresh;
   for (const auto& [number, file] : *made) {
     result.kept[number] = file.bytes;
@@ -271,13 +284,16 @@ Compactor::Outcome Compactor::copy_and_mark(const Survey& seen,
   }
   note_ages(*files, chosen, *made);
   if (!end_compaction(*compaction, std::move(result), pace)) return Outcome::kAborted;
-  if (is_step) return Outcome::kStepped;
+  if (is_step) {
+    log::verbose("aof", "a step of a compaction has ended");
+    return Outcome::kStepped;
+  }
   seen_.emplace(
       Survey{compaction->serial, std::move(live_records), walk_.counts().living, std::move(fresh)});
   return Outcome::kEnded;
 }
 
-// A walk that only counts (G3).
+// Counts the live bytes in each file, by a walk over all keys that copies nothing (G3).
 bool Compactor::survey() {
   const std::optional<LogWriter::Compaction> compaction = begin_walk(Kind::kSurvey);
   if (!compaction) return false;
@@ -294,15 +310,49 @@ bool Compactor::survey() {
   return true;
 }
 
+// ---- getting space back
+
+// Repeats compactions to free disk space (G9). Each round frees more than it copies, which gives
+// the next round more room. A partial compaction (kStepped) may process as little as one AOF file,
+// so rounds_max grows with the number of files.
+Compactor::Outcome Compactor::reclaim(bool has_freed) {
+  constexpr uint64_t kReclaimRoundsMax = 32;
+  const bool was_low = writer_.read_disk().is_low();
+  const uint64_t rounds_max = kReclaimRoundsMax + server_.aof.files.load();
+  writer_.set_reclaiming(was_low);
+  Outcome outcome = Outcome::kEnded;
+  for (uint64_t round = 0; round < rounds_max && outcome == Outcome::kEnded; round++) {
+    decide_on_reserve(was_low && (round == 0 || planner_.is_disk_low()) ? 2 : 1);
+    const uint64_t before = server_.aof.bytes.load();
+    outcome = generational_compaction(true);
+    const bool has_stepped = outcome == Outcome::kStepped;
+    if (has_stepped) outcome = Outcome::kEnded;
+    has_freed |= outcome == Outcome::kEnded;
+    if (!has_stepped && server_.aof.bytes.load() >= before) break;
+  }
+  writer_.set_reclaiming(false);
+  const bool is_enough = outcome == Outcome::kNothingToFree ||
+                         (outcome == Outcome::kNoRoom && !writer_.read_disk().is_low());
+  return has_freed && is_enough ? Outcome::kEnded : outcome;
+}
+
+// Frees the space that a compaction took before it stopped for lack of room (G10).
+void Compactor::give_space_back(Outcome outcome) {
+  if (!writer_.is_whole()) return writer_.give_up_copies();
+  if (outcome != Outcome::kOutOfRoom) return;
+  if (!trusts_locations()) return writer_.give_up_copies();
+  if (reclaim() == Outcome::kAborted) trusted_incarnation_.store(kNoIncarnation);
+}
+
 // ---- the beginning
 
-// Nothing: the compactor stops, or the locations have become invalid.
+// Opens a new AOF file, and starts the walk over the keys. Returns nullopt if the compaction is
+// cancelled. Unless `kind` is kFull, it also returns nullopt if the AOF locations that the keys
+// store are invalid.
 std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind, uint32_t from) {
   for (LogWriter::Compaction compaction; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
     if (!writer_.may_begin_compaction()) continue;
     post_with_all_shards(server_, [&] {
-      kFeatures.for_each(server_.features.used(),  // I39
-                         [this](const FeatureRow& row) { stream_.need_format(row.log_format); });
       compaction = writer_.begin_compaction();
       if (compaction.serial == 0) return;
       walk_.forget_swaps_before(ended_from_);
@@ -314,13 +364,14 @@ std::optional<LogWriter::Compaction> Compactor::begin_walk(Kind kind, uint32_t f
     if (kind != Kind::kFull && compaction.incarnation != trusted_incarnation_.load()) break;
     incarnation_ = compaction.incarnation;
     changes_seen_.store(changes());
-    if (kind != Kind::kSurvey) feed_.repeat_checkpoint();  // the files that have it go
+    // Log the replication checkpoint again, since the compaction may delete the file that has it.
+    if (kind != Kind::kSurvey) feed_.repeat_checkpoint();
     return compaction;
   }
   return std::nullopt;
 }
 
-// Waits until the file of the compaction has begun. Those before it do not change any more.
+// Lists the AOF files once the compaction's new file exists, so the older ones no longer grow.
 std::optional<Inventory> Compactor::files_before(const LogWriter::Compaction& compaction) const {
   for (; !stopped(); std::this_thread::sleep_for(kPollInterval)) {
     Inventory files = writer_.inventory();
@@ -330,15 +381,15 @@ std::optional<Inventory> Compactor::files_before(const LogWriter::Compaction& co
   return std::nullopt;
 }
 
-// A compaction frees only a part of the garbage that makes the next one due. The rest is in files
-// that are still dying, and costs less to free later.
+// Returns how many bytes of garbage a compaction may leave in the AOF. Leaving some pays off: more
+// records die in the spared files, so a later compaction has less to copy.
 uint64_t Compactor::room_for_garbage(uint64_t living) const {
   constexpr double kLeft = 0.65;
   const double percent = std::min(static_cast<double>(percent_.load()), 1e4);
   return static_cast<uint64_t>(static_cast<double>(living) * kLeft * percent / 100);
 }
 
-// The files that a compaction after this walk may choose.
+// Lists the AOF files that a compaction may delete, each with its live bytes from `seen`.
 std::vector<OlderFile> Compactor::older_files(const Survey& seen, const Inventory& files,
                                               uint32_t serial) const {
   std::vector<OlderFile> older;
@@ -369,14 +420,15 @@ std::set<FileName> Compactor::choose(const Survey& seen, const Inventory& files,
                       files.bytes() - std::min(files.bytes(), wanted), stream_.file_bytes());
 }
 
-// A serial. For a kept file from before the start it is unknown, and 0.
+// Returns the newest .log file that this file has records from. That is unknown (0) for a .kept
+// file from before the restart.
 uint32_t Compactor::youngest_in(FileName name, const Inventory::File& file) const {
   if (name.kind == FileHeader::Kind::kLog) return file.serial;
   const auto known = kept_serials_.find(name.number);
   return known == kept_serials_.end() ? 0 : known->second;
 }
 
-// A copy is as old as the record that it replaces.
+// Records for each new .kept file in `made` the newest .log file that its records may come from.
 void Compactor::note_ages(const Inventory& files, const std::set<FileName>& chosen,
                           const std::map<uint32_t, KeptFiles::Made>& made) {
   uint32_t young = 0, old = 0;
@@ -392,7 +444,9 @@ void Compactor::note_ages(const Inventory& files, const std::set<FileName>& chos
 
 bool Compactor::walk_keys(const CompactionWalk::Plan& plan, Pace& pace) {
   for (size_t i = 0; i < server_.shards.size(); i++) {
-    if (plan.kept != nullptr && plan.kept->has_failed()) break;  // only here, because of K5
+    // Stop if writing a .kept file (a file of copied records) has failed. Stopping between two
+    // shards is safe, because no large value is half copied then (K5).
+    if (plan.kept != nullptr && plan.kept->has_failed()) break;
     with_shard(server_, i, [&] { walk_.begin_shard(i, plan); });
     if (!walk_slices(i, plan.kept, pace)) return false;
     if (plan.live_records != nullptr) plan.live_records->end_shard();
@@ -408,7 +462,9 @@ bool Compactor::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
     with_shard(server_, index, [&] { more = walk_.slice(); });
     walk_.read_samples();
     if (kept != nullptr) kept->flush();
-    if (!walk_.obstacle().empty()) walk_.drop_loads();  // they keep segments of the tier
+    // After a read error, note_obstacle() sleeps. Free the values from the disk tier first, so that
+    // they hold no memory during that sleep.
+    if (!walk_.obstacle().empty()) walk_.drop_loads();
     note_obstacle(walk_.obstacle());
   }
   walk_.drop_loads();
@@ -421,7 +477,7 @@ bool Compactor::walk_slices(size_t index, KeptFiles* kept, Pace& pace) {
   return false;
 }
 
-// What is no key (G4), and the keys that have moved meanwhile (K4).
+// Copies the non-key data (G4), and the keys that RENAME or MOVE has made during the walk (K4).
 bool Compactor::copy_the_rest(Pace& pace) {
   for (const std::unique_ptr<SideData>& kind : server_.side_data) {
     if (!copy_side_data(*kind, pace)) return false;
@@ -447,7 +503,8 @@ bool Compactor::copy_moved_keys(Pace& pace) {
   return true;
 }
 
-// The lock of the shard orders the copies among the changes (D1).
+// Copies non-key data, such as functions. Each copy is appended under the shard lock, so the AOF
+// has the copies and the clients' writes in the order in which they happened (D1).
 bool Compactor::copy_side_data(const SideData& kind, Pace& pace) {
   for (size_t i = 0; i < (kind.traits.has_keys ? server_.shards.size() : 1); i++) {
     for (SideData::Next from = ""; from; pace.keep()) {
@@ -455,7 +512,6 @@ bool Compactor::copy_side_data(const SideData& kind, Pace& pace) {
       with_shard(server_, i, [&] {
         std::string records;
         from = kind.records(i, *from, records);
-        if (!records.empty()) stream_.need_format(kind.traits.log_format);
         walk_.append_others(i, records);
       });
     }
@@ -473,7 +529,8 @@ bool Compactor::end_compaction(const LogWriter::Compaction& compaction,
   auto ended = LogWriter::Ended::kNotYet;
   while (!stopped() && ended == LogWriter::Ended::kNotYet) {
     std::this_thread::sleep_for(kPollInterval);
-    pace.look();  // the old files are there until the disk has the end
+    // The AOF keeps growing during this wait, so check again whether clients must be paused.
+    pace.look();
     ended = writer_.has_ended(compaction);
   }
   if (ended != LogWriter::Ended::kYes) return false;

@@ -75,7 +75,7 @@ size_t files_worth_steps(std::span<const OlderFile> files, uint64_t cost_max) {
 }
 
 uint64_t file_bytes_for(uint64_t reserve, uint64_t disk_bytes, uint64_t marks_bytes) {
-  constexpr uint64_t kFilesMax = 512;  // so a large disk keeps large files
+  constexpr uint64_t kFilesMax = 512;  // Files are large enough that this many fill the disk.
   constexpr uint64_t kFileBytesMin = 64 << 10;
   const uint64_t share = reserve / 4;
   const uint64_t files = std::clamp<uint64_t>(share / marks_bytes, 1, kFilesMax);

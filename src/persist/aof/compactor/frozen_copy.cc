@@ -13,7 +13,8 @@ namespace cobnut::aof {
 namespace {
 
 constexpr size_t kFrozenSliceBytes = 256 << 10;
-// For one slice, its last block, and the changes that arrive before it.
+// The buffer's spare capacity. It covers one slice of the value, even an oversized one, and the
+// commands that arrive meanwhile.
 constexpr size_t kFrameRoomBytes = 4 * kFrozenSliceBytes;
 
 }  // namespace
@@ -26,7 +27,8 @@ FrozenCopy::Form FrozenCopy::form_for(const Entry& entry, uint64_t file_bytes) {
   return plain_collection_bytes(entry) / 2 > file_bytes ? Form::kPieces : Form::kOneFrame;
 }
 
-// Nothing is charged: the walk has one copy at a time, which keeps each old block at most once.
+// value_ is a copy-on-write snapshot that reports its memory use to a callback. The callback does
+// nothing. Only one value is copied at a time, so the extra memory is at most that value's size.
 FrozenCopy::FrozenCopy(const Record& record, const Entry& entry, Form form)
     : form_(form),
       key_(record.key),
@@ -80,7 +82,7 @@ void FrozenCopy::follow(const Effects& effects, const SideDataList& side_data) {
 
 // ---- one frame
 
-// Pages that are never written cost nothing, so it asks for more than it needs.
+// Reserves more than is needed, because pages that are never written take no memory.
 void FrozenCopy::make_room() {
   std::string& text = frame_.text();
   if (text.capacity() < needed_bytes_) text.reserve(needed_bytes_ + needed_bytes_ / 2);

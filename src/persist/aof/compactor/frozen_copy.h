@@ -1,23 +1,21 @@
-// Copies a large list, stream, Bloom filter, JSON document or set of suggestions for the log, so
-// that no step holds its shard for long (K7).
+// Copies a large list, stream, Bloom filter, JSON document or set of suggestions into the AOF in
+// short slices, so that its shard is never held for long (K7).
 //
-// Such a value cannot go in parts, since a command like LPOP needs all of it. So it is frozen
-// (rdb/frozen_value.h), and serialized in slices. The key's changes go into the log as usual
-// meanwhile. A start must apply them to the frozen value, which happens in one of two forms.
+// Replay cannot run a command like LPOP on half a list. So the copy is made from a copy-on-write
+// snapshot (rdb/frozen_value.h), while the key's changes go into the AOF as usual. A restart must
+// apply those changes to the snapshot. There are two forms:
 //
-//   one frame  The record is built in memory, and the changes are collected here too. In the end
-//              one frame has the old value and then these changes once more. A start applies that
-//              frame wholly or not at all, and gets the current value either way. It ignores expiry
-//              there, as a replica does after its snapshot. This needs only format 2.
-//   pieces     Each slice goes into the log at once, and the start collects the changes
-//              (replay/piece_merger.h). So the memory does not follow the size of the value. This
-//              needs format 8.
+//   one frame  The snapshot is serialized in memory. One AOF frame then holds the snapshot, and
+//              repeats the key's later changes. If a crash cuts the frame off, a restart gets the
+//              same value from the earlier records. No key expires while the frame is replayed.
+//   pieces     Each slice goes into the AOF at once, so memory use does not grow with the value. A
+//              restart joins the pieces, and then applies the changes (replay/piece_merger.h).
 //
-// Only commands that change the value in place can be repeated so. Anything else *spoils* the copy:
-// a key that is removed, replaced or renamed, a flush or a swap of its database, a change that the
-// log does not get, or more than kChangesBytesMax of changes for one frame.
+// Only commands that change the value in place can be applied to the snapshot. These events *spoil*
+// (invalidate) the copy: the key is removed, replaced or renamed, its database is flushed or
+// swapped, a change is not logged, or the changes for one frame exceed kChangesBytesMax.
 //
-// Owner: the thread that holds the shard, except where it says otherwise.
+// Owner: the thread that holds the shard, unless a function's comment says otherwise.
 #pragma once
 
 #include <cstddef>
@@ -39,42 +37,42 @@ class FrozenCopy {
 
   enum class Form : uint8_t { kOneFrame, kPieces };
 
-  // Whether the value can be frozen, and takes more than 256 KB of memory. O(1).
+  // Whether the value supports copy-on-write snapshots, and takes more than 256 KB of memory. O(1).
   static bool suits(const Entry& entry);
-  // A value goes in pieces if it takes more memory than two files of the log have. O(1).
+  // Returns kPieces if the value takes more memory than two AOF files hold. O(1).
   static Form form_for(const Entry& entry, uint64_t file_bytes);
 
-  // `record` is the record_of_key(). REQUIRES: suits().
+  // `record` is what record_of_key() returns for `entry`. REQUIRES: suits(entry).
   FrozenCopy(const Record& record, const Entry& entry, Form form);
   ~FrozenCopy() { value_.release(); }
-  FrozenCopy(const FrozenCopy&) = delete;
-  FrozenCopy& operator=(const FrozenCopy&) = delete;
 
-  // Call it for each batch that has locked the shard.
+  // Notes the changes to the key. Call it for each batch of commands that has locked the shard.
   void follow(const Effects& effects, const SideDataList& side_data);
-  // Whether the copy is not spoiled. `entry` is what the key has now.
+  // Returns true if no change has invalidated the copy. `entry` is the key's current entry.
   bool stands_for(const Entry& entry) const { return !is_spoiled_ && value_.is_value_of(entry); }
 
   Form form() const { return form_; }
   bool has_changes() const { return has_changes_; }
-  // Whether so many old blocks are kept that the slices should not pause. Any thread may ask.
+  // Whether the snapshot holds so much memory that the compaction should not pause. Any thread.
   bool is_urgent() const;
 
   // -- REQUIRES: Form::kOneFrame
-  // Grows the frame ahead of need, since that copies it. The compactor's thread calls this between
-  // two slices, without the shard.
+  // Grows the frame's buffer ahead of write_slice(). Call it without the shard lock, since growing
+  // copies the buffer.
   void make_room();
-  // Works until the monotonic `deadline_us`. False: the frame is complete, and must be appended
-  // before the shard is unlocked. REQUIRES: stands_for().
+  // Serializes the value until the monotonic `deadline_us`. Returns false when done. The caller
+  // must then append frame() to the AOF before unlocking the shard.
+  // REQUIRES: no change has invalidated the copy (stands_for()).
   bool write_slice(int64_t deadline_us);
-  // REQUIRES (both): the frame is complete.
+  // REQUIRES for the next two: write_slice() has returned false.
   const RecordBuffer& frame() const { return frame_; }
   size_t value_bytes() const { return frame_.records().size() - changes_.size(); }
 
-  // -- REQUIRES: Form::kPieces. These append records, which the log must get before the shard is
-  // unlocked.
+  // -- REQUIRES: Form::kPieces. These functions append records to `to`. The caller must write the
+  // records to the AOF before unlocking the shard.
   void append_opening(std::string& to);  // REQUIRES: the shard has been held since the constructor
-  // Works until the monotonic `deadline_us`. False: the copy is complete. REQUIRES: stands_for().
+  // Serializes the value until the monotonic `deadline_us`. Returns false if the copy is complete.
+  // REQUIRES: stands_for().
   bool append_pieces(std::string& to, int64_t deadline_us);
   size_t records_appended() const { return records_appended_; }
 
@@ -90,8 +88,8 @@ class FrozenCopy {
   bool is_spoiled_ = false;
   bool has_changes_ = false;
 
-  // -- Form::kOneFrame. Only slices and make_room() use the last two.
-  std::string changes_;  // records
+  // -- Form::kOneFrame. Only write_slice() and make_room() change `frame_` and `needed_bytes_`.
+  std::string changes_;  // the AOF records of the commands on the key since the snapshot
   RecordBuffer frame_;
   size_t needed_bytes_ = 0;  // the capacity that the frame should have before the next slice
 

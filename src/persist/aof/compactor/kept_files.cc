@@ -15,14 +15,14 @@
 namespace cobnut::aof {
 namespace {
 
-constexpr size_t kKeptFrameBytes = 128 << 10;  // gather before they are written
+constexpr size_t kKeptFrameBytes = 128 << 10;  // records are buffered up to this size
 
 }  // namespace
 
 KeptFiles::KeptFiles(const Inventory& log, uint64_t file_bytes, uint32_t& next_number,
                      AppendOnlyLogState& state)
     : directory_(::open(log.directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)),
-      error_(directory_ < 0 ? errno : 0),
+      error_(directory_.is_open() ? 0 : errno),
       log_id_(log.log_id),
       file_bytes_(file_bytes),
       next_number_(next_number),
@@ -32,8 +32,7 @@ KeptFiles::KeptFiles(const Inventory& log, uint64_t file_bytes, uint32_t& next_n
 
 KeptFiles::~KeptFiles() {
   for (const auto& [number, made] : made_)
-    unlinkat(directory_, file_name(number, FileHeader::Kind::kKept).c_str(), 0);
-  if (directory_ >= 0) close(directory_);
+    unlinkat(directory_.get(), file_name(number, FileHeader::Kind::kKept).c_str(), 0);
 }
 
 KeptFiles::Open& KeptFiles::open(Area area) {
@@ -65,14 +64,14 @@ void KeptFiles::flush(Generation& generation, bool ends) {
 int KeptFiles::write(Generation& generation) {
   const auto& [number, records] = generation.open;
   if (generation.file == nullptr) {
-    const FileHeader header{.format = kSecondFormat,
-                            .kind = FileHeader::Kind::kKept,
+    const FileHeader header{.kind = FileHeader::Kind::kKept,
                             .number = number,
                             .log_id = log_id_,
                             .salt = secure_random(),
                             .hash_seed = hash_seed(),
                             .made_ms = wall_clock_ms()};
-    if (const int error = StreamFile::create(directory_, header, &generation.file); error != 0)
+    if (const int error = StreamFile::create(directory_.get(), header, StreamFile::Name::kFinal,
+                                             &generation.file))
       return error;
   }
   const int error = generation.file->write_frame(records, FrameHeader::kCompactor);

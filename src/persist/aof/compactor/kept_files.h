@@ -1,11 +1,11 @@
-// The files N.kept that one compaction writes. They hold values that have outlived their file,
-// apart from new changes, which die sooner. The compactor's thread writes them itself, so these
-// copies do not stand in the queue of the clients' changes.
+// Writes the .kept files of one compaction. They receive the live values from AOF files that get
+// deleted. The compactor's thread writes them itself, so the copies do not delay clients' writes.
 //
-// There are two generations: a survivor of the stream goes to a young file, and a survivor of a
-// kept file to an old one. So values of one age lie together, and tend to die together.
+// Values of similar age tend to die together, so they share files. A value from a .log file goes to
+// a young .kept file, and a value from a .kept file goes to an old one.
 //
-// After an error it drops all that it gets, and finish() tells. Owner: the compactor's thread.
+// After a write error, further records are discarded, and finish() returns the error.
+// Owner: the compactor's thread.
 #pragma once
 
 #include <array>
@@ -26,15 +26,13 @@ class KeptFiles {
  public:
   using Area = LogLocation::Area;  // kYoung or kOld
 
-  // `next_number` rises with each file, so that no number is used twice.
+  // `next_number` names the next .kept file. This class increments it, so no name is used twice.
   KeptFiles(const Inventory& log, uint64_t file_bytes, uint32_t& next_number,
             AppendOnlyLogState& state);
   ~KeptFiles();  // deletes the files, unless finish() has succeeded
-  KeptFiles(const KeptFiles&) = delete;
-  KeptFiles& operator=(const KeptFiles&) = delete;
 
-  // The caller appends records to `records`, and they go into the file with this number. No system
-  // call is made, so a shard may be held.
+  // The caller appends records to `records`, and flush() writes them to the file `number`.kept.
+  // open() makes no system call, so the caller may hold a shard lock.
   struct Open {
     uint32_t number = 0;
     std::string records;
@@ -48,7 +46,7 @@ class KeptFiles {
     Area area = Area::kYoung;
     uint64_t bytes = 0;
   };
-  // Brings all files to disk, and returns them by their numbers.
+  // Writes and syncs all files, and returns them by their numbers.
   Result<std::map<uint32_t, Made>> finish();
 
  private:
@@ -60,7 +58,7 @@ class KeptFiles {
   void flush(Generation& generation, bool ends);
   int write(Generation& generation);
 
-  const int directory_;  // descriptor
+  const Descriptor directory_;
   int error_;
   const uint64_t log_id_;
   const uint64_t file_bytes_;

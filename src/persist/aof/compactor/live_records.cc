@@ -54,7 +54,7 @@ void LiveRecords::begin_shard(uint16_t shard, const LogLocations& locations) {
   for (const Area area : {Area::kStream, Area::kYoung, Area::kOld}) {
     std::vector<Run>& runs = runs_[static_cast<size_t>(area)];
     runs = {{0, nullptr, nullptr}};
-    uint64_t end = 0;  // end of the previous run
+    uint64_t end = 0;  // the record number after the previous range
     for (const LogLocations::Run& run : locations.runs(area)) {
       if (run.first != end) runs.push_back({end, nullptr, nullptr});
       end = run.first + run.count;
@@ -69,7 +69,7 @@ void LiveRecords::begin_shard(uint16_t shard, const LogLocations& locations) {
   }
 }
 
-// The numbers come in no order, so the search has no branch that would be mispredicted.
+// The binary search is branchless, because lookups come in random order and would be mispredicted.
 LiveRecords::RecordRef LiveRecords::find(Area area, uint64_t number) {
   const std::vector<Run>& runs = runs_[static_cast<size_t>(area)];
   const Run* run = runs.data();

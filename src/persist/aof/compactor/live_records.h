@@ -1,7 +1,7 @@
-// What one walk finds in the files of the log: how much of each is alive, and which whole records
-// of the older ones count. These are the marks, which a start reads back (marked_records.h).
+// Collects what a compaction learns about each AOF file: its live bytes, and a bitmap of its live
+// records. A restart loads only the records in that bitmap (marked_records.h).
 //
-// It also turns the number of a location (keyspace/values/log_location.h) into a record of a file.
+// It also finds the file of a record, given the record's number (keyspace/values/log_location.h).
 // Owner: the compactor's thread.
 #pragma once
 
@@ -24,12 +24,12 @@ class LiveRecords {
   using Area = LogLocation::Area;
   // What becomes of a file when the compaction ends.
   enum class Fate : uint8_t {
-    kInStream,  // a start reads all of it
-    kStays,     // a start reads its marked records
-    kFresh,     // the same, and they are the values as of `from`, also of changed keys
-    kChosen,    // it goes, so its living values are copied
+    kInStream,  // a restart replays all of it
+    kStays,     // a restart loads only the records that are marked as live
+    kFresh,     // like kStays, but a changed key's record stays live, as replay has all its changes
+    kChosen,    // it is deleted, so its live values are copied
   };
-  // The marks of one shard in one file.
+  // Holds the bitmaps of one shard's live records in one file.
   class Marks {
    public:
     void set(uint32_t index, uint16_t db, bool is_used);
@@ -45,32 +45,33 @@ class LiveRecords {
   };
   struct File {
     Fate fate = Fate::kInStream;
-    uint64_t living = 0, cost = 0, changed = 0;  // as in OlderFile
+    uint64_t living = 0, cost = 0, changed = 0;  // bytes; see OlderFile in file_choice.h
     Marks marks;                                 // for the shard that is being walked
-    // The marks of earlier shards, encoded. Records take far less memory than Marks do.
+    // The bitmaps of the finished shards, encoded as AOF records to save memory.
     std::string mark_records;
   };
-  // Identifies a whole record by its file and its index there.
+  // Identifies a record with a key's complete value, by its file and its index there.
   struct RecordRef {
-    File* file = nullptr;  // nullptr: the log has no such file
+    File* file = nullptr;  // nullptr if the log has no such file
     Marks* marks = nullptr;
     uint32_t index = 0;
   };
 
-  // `files`: as of the beginning of the walk. `from`: the serial where a start will begin.
+  // `files` are the AOF's files as the compaction begins. Replay will begin at the file `from`.
   LiveRecords(const Inventory& files, uint32_t from, size_t shards,
               const std::set<FileName>& chosen, const std::set<FileName>& fresh);
 
-  // The calls after it are about this shard. REQUIRES: it is held.
+  // Selects the shard for the following calls. REQUIRES: that shard is held.
   void begin_shard(uint16_t shard, const LogLocations& locations);
   RecordRef find(Area area, uint64_t number);
-  RecordRef add_to_kept(uint32_t file);  // a copy that this compaction has made
-  void end_shard();                      // needs no lock
+  RecordRef add_to_kept(uint32_t file);  // adds a record that was just copied to that .kept file
+  void end_shard();                      // encodes the shard's bitmaps; needs no shard lock
 
   // -- after the walk
   const std::map<FileName, File>& files() const { return files_; }
   std::set<FileName> marked_files() const;
-  // Gives `append` the marks of one file at a time, so that a damaged frame loses only those.
+  // Calls `append` once for each AOF file, with that file's bitmaps. Each call becomes its own AOF
+  // frame, so a corrupt frame loses the bitmaps of only one file.
   void write_marks(const std::function<void(Bytes)>& append);
 
  private:
@@ -85,9 +86,9 @@ class LiveRecords {
   uint8_t shards_log2_;
   std::map<FileName, File> files_;
   std::map<uint32_t, uint32_t> file_by_serial_;
-  File newer_;  // stands for all that was written since the walk began
+  File newer_;  // a placeholder for all AOF files opened after the compaction began
   uint16_t shard_ = 0;
-  // By area. The first run begins at 0 and the last has no end, so each number is in one.
+  // Sorted ranges of record numbers, each with its file. Ranges with a null file fill the gaps.
   std::array<std::vector<Run>, LogLocation::kAreas> runs_;
 };
 

@@ -28,10 +28,8 @@ class LocationCheck {
                              .now_ms = 0});
     ASSERT(empty_->shards[0]->lock.try_lock());
   }
-  // Nobody else knows that shard, so no work is left for the loop.
+  // unlock_to() needs an event loop to run queued work. Nothing is queued, so any loop is fine.
   ~LocationCheck() { empty_->shards[0]->lock.unlock_to(*server_.loops[0]); }
-  LocationCheck(const LocationCheck&) = delete;
-  LocationCheck& operator=(const LocationCheck&) = delete;
 
   Status run() {
     for (Shard* shard : server_.shards) note_keys(*shard);
@@ -40,7 +38,7 @@ class LocationCheck {
         return Error{file_name(name.number, name.kind) + ": " + checked.error()};
     }
     for (const auto& [spot, entry] : entries_) {
-      // The list lacks the kept files of a compaction that runs, or has failed.
+      // A key may point to a .kept file of an unfinished compaction, which `files_` does not list.
       if (spot.file.kind == FileHeader::Kind::kLog || files_.all().contains(spot.file))
         return Error{"no file has the record of " + printable(entry->key())};
     }
@@ -49,7 +47,7 @@ class LocationCheck {
 
  private:
   struct RecordRef {
-    FileName file;  // as LogLocations names it
+    FileName file;  // holds the serial (log_inventory.h) of a .log file, not its number on disk
     uint32_t shard = 0;
     uint64_t index = 0;
     auto operator<=>(const RecordRef&) const = default;
@@ -89,7 +87,7 @@ class LocationCheck {
     auto header = decode_file_header((*bytes)->bytes().substr(0, FileHeader::kBytes));
     RETURN_IF_ERROR(header);
     if (name.kind == FileHeader::Kind::kLog) name.number = file.serial;
-    std::map<uint32_t, uint64_t> found;  // whole records, by shard
+    std::map<uint32_t, uint64_t> found;  // the number of full-value records, by shard
     FrameReader reader(*header, (*bytes)->bytes());
     std::vector<Bytes> argv;
     Record record;
@@ -137,7 +135,7 @@ class LocationCheck {
   Server& server_;
   const Inventory& files_;
   const std::unique_ptr<Server> empty_ = std::make_unique<Server>(Options{}, 1);
-  std::multimap<RecordRef, const Entry*> entries_;  // whose records are yet to come
+  std::multimap<RecordRef, const Entry*> entries_;  // keys whose AOF record has not been found yet
   std::map<FileName, std::map<uint32_t, uint64_t>> counted_;
 };
 

@@ -1,6 +1,6 @@
-// DEBUG LOG-VERIFY: checks what the compactor relies on (keyspace/values/log_location.h). Each file
-// has as many whole records as were counted for it. The location of each key is a record of that
-// key. If the value has not changed since, that record alone gives the value in an empty server.
+// DEBUG LOG-VERIFY: checks that each key points to an AOF record of that key (log_location.h).
+// If the key has not changed since, replaying that record must give its value. Each file must also
+// hold as many full-value records as the shards have counted in memory.
 #pragma once
 
 #include "base/result.h"
@@ -9,7 +9,7 @@
 
 namespace cobnut::aof {
 
-// The error names the first difference. REQUIRES: all shards are held, and the files stand still.
+// The error names the first difference. REQUIRES: all shards are held, and no file changes.
 Status verify_locations(Server& server, const Inventory& files);
 
 }  // namespace cobnut::aof

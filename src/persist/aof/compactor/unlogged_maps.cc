@@ -74,8 +74,8 @@ bool drop_unlogged_keys(Server& server) {
         apply_clear(server.shards.all(), cleared_database(maps[map]), cleared_keys(maps, map));
     if (removed == 0) return;
     had_some = true;
-    log::info("aof", "map '%s' has no persistence, so its keys in the AOF are dropped keys=%llu",
-              printable(maps[map].name).c_str(), static_cast<unsigned long long>(removed));
+    log::info("aof", "map '{}' has no persistence, so its keys in the AOF are dropped keys={}",
+              printable(maps[map].name), removed);
   });
   return had_some;
 }

@@ -1,5 +1,5 @@
-// Maps without persistence, as the log sees them. The log has none of their changes, so it must not
-// keep an older value either: that would come back when persistence is turned on again.
+// A map is a key prefix with its own settings. If its persistence is turned off, the keys that the
+// AOF already has must be deleted there. Otherwise turning it on again would bring old values back.
 #pragma once
 
 #include <cstdint>
@@ -11,16 +11,16 @@
 
 namespace cobnut::aof {
 
-// Whether `after` may leave out some key that `before` logs.
+// Whether changing the maps from `before` to `after` may turn persistence off for some key.
 bool leaves_out_more(const MapTable& before, const MapTable& after);
 
-// One record "clear" for each map without persistence.
+// Returns an AOF record for each map without persistence. Its replay deletes that map's keys.
 std::string clear_records(const MapTable& maps);
-// Replays such a record, and returns how many keys have gone. REQUIRES: the shards are held.
+// Replays a record of clear_records(). Returns the number of deleted keys. REQUIRES: shard locks.
 uint64_t apply_clear(std::span<Shard* const> shards, uint16_t db, const ClearContent& content);
 
-// At the start: removes the keys that the log has from a time when their map had persistence. True:
-// there were some. REQUIRES: all shards are held.
+// Removes the keys that were loaded at startup although their map no longer has persistence.
+// Returns whether there were any. REQUIRES: all shards are held.
 bool drop_unlogged_keys(Server& server);
 
 }  // namespace cobnut::aof

@@ -8,8 +8,8 @@
 namespace cobnut::aof {
 namespace {
 
-// The time of a part depends more on its members than on its bytes. Each member of a sorted set
-// lies in another leaf, and so costs cache misses.
+// The time to serialize a part depends more on its members than on its bytes. A sorted set gets
+// smaller parts, because each member lies in another leaf of its tree, and so costs cache misses.
 constexpr rdb::RangeSize kPartOfTable{.bytes = 32 << 10, .members = 4096};
 constexpr rdb::RangeSize kPartOfSortedSet{.bytes = 32 << 10, .members = 1024};
 

@@ -3,9 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
 #include <filesystem>
 #include <system_error>
 
@@ -17,18 +15,8 @@ namespace {
 constexpr int kBackupDirectoryMode = 0750;  // mode
 constexpr char kSnapshotMark[] = "/snapshot";
 
-Error failed(const char* what, const std::string& path, int error) {
-  return Error{std::string("cannot ") + what + " " + path + ": " + strerror(error)};
-}
-
 Status make_directory(const std::string& path) {
-  return mkdir(path.c_str(), kBackupDirectoryMode) == 0 ? Status(Ok{})
-                                                        : failed("make", path, errno);
-}
-
-Status sync(const std::string& directory) {
-  const int error = sync_directory(directory);
-  return error == 0 ? Status(Ok{}) : failed("sync", directory, error);
+  return mkdir(path.c_str(), kBackupDirectoryMode) == 0 ? Status(Ok{}) : disk_error("make", path);
 }
 
 void remove_directory(const std::string& path) {
@@ -37,22 +25,22 @@ void remove_directory(const std::string& path) {
 }
 
 Status link_files(const LogDirectory& directory, std::span<const FileName> files,
-                  const NewestFile& newest, const std::string& to, bool is_marked) {
+                  const NewestFile& newest, const std::string& to) {
   RETURN_IF_ERROR(make_directory(to));
   for (const FileName& file : files) {
     const std::string name = "/" + file_name(file.number, file.kind);
     if (link((directory.path() + name).c_str(), (to + name).c_str()) != 0)
-      return failed("link", to + name, errno);
+      return disk_error("link", to + name);
   }
-  if (const int error = write_newest(to, newest); error != 0) return failed("write", to, error);
-  RETURN_IF_ERROR(is_marked ? add_snapshot_mark(to) : Ok{});
-  return sync(to);
+  RETURN_IF_ERROR(disk_status("write", to, write_newest(to, newest)));
+  RETURN_IF_ERROR(add_snapshot_mark(to));
+  return disk_status("sync", to, sync_directory(to));
 }
 
 }  // namespace
 
 Status link_backup(const LogDirectory& directory, std::span<const FileName> files,
-                   const NewestFile& newest, const std::string& name, bool is_marked) {
+                   const NewestFile& newest, const std::string& name) {
   const std::string backups = parent_of(directory.path()) + "/backups";
   const std::string path = backups + "/" + name, unfinished = backups + "/." + name;
   struct stat file_stat {};
@@ -60,13 +48,12 @@ Status link_backup(const LogDirectory& directory, std::span<const FileName> file
   if (stat(backups.c_str(), &file_stat) != 0) {
     RETURN_IF_ERROR(make_directory(backups));
   }
-  if (const int error = sync_parent(backups); error != 0)
-    return failed("sync the folder of", backups, error);
+  RETURN_IF_ERROR(disk_status("sync the folder of", backups, sync_parent(backups)));
   remove_directory(unfinished);  // a server that was killed may have left it
-  Status linked = link_files(directory, files, newest, unfinished, is_marked);
+  Status linked = link_files(directory, files, newest, unfinished);
   if (linked.ok() && rename(unfinished.c_str(), path.c_str()) != 0)
-    linked = failed("make", path, errno);
-  if (linked.ok()) return sync(backups);
+    linked = disk_error("make", path);
+  if (linked.ok()) return disk_status("sync", backups, sync_directory(backups));
   remove_directory(unfinished);
   return linked;
 }

@@ -16,11 +16,11 @@ namespace cobnut::aof {
 // It appears when all of it is on disk. REQUIRES: nobody writes to these files any more, or deletes
 // them meanwhile.
 Status link_backup(const LogDirectory& directory, std::span<const FileName> files,
-                   const NewestFile& newest, const std::string& name, bool is_marked = false);
+                   const NewestFile& newest, const std::string& name);
 
-// With `is_marked`, a start can tell that its log is such a snapshot. It then sets the outbox
-// aside, which may be older than the rows. In a cluster it trusts no record of slots, and a mirror
-// inherits no age.
+// Each backup has a mark, by which a start knows that its log is a backup. The start then sets the
+// outbox aside, which may be older than the rows. In a cluster it trusts no record of slots, and a
+// mirror inherits no age. With an archive, the server does not count as its owner at once.
 bool has_snapshot_mark(const std::string& directory);
 Status add_snapshot_mark(const std::string& directory);
 void remove_snapshot_mark(const std::string& directory);

@@ -28,6 +28,16 @@ Error file_error(const std::string& path, const char* what) {
   return Error{path + ": " + what + ": " + strerror(errno)};
 }
 
+}  // namespace
+
+Error disk_error(const char* what, const std::string& path, int error) {
+  return Error{std::string("cannot ") + what + " " + path + ": " + strerror(error)};
+}
+
+Status disk_status(const char* what, const std::string& path, int error) {
+  return error == 0 ? Status(Ok{}) : disk_error(what, path, error);
+}
+
 int for_each_name(const std::string& directory, const std::function<void(const char*)>& f) {
   DIR* const entries = opendir(directory.c_str());
   if (entries == nullptr) return errno;
@@ -41,8 +51,6 @@ int for_each_name(const std::string& directory, const std::function<void(const c
   return error;
 }
 
-}  // namespace
-
 int numbers_in(const std::string& directory, std::vector<uint32_t>* numbers,
                FileHeader::Kind kind) {
   numbers->clear();
@@ -51,6 +59,16 @@ int numbers_in(const std::string& directory, std::vector<uint32_t>* numbers,
   });
   std::ranges::sort(*numbers);
   return error;
+}
+
+std::vector<FileName> files_in(const std::string& directory) {
+  std::vector<FileName> names;
+  for (const FileHeader::Kind kind : {FileHeader::Kind::kLog, FileHeader::Kind::kKept}) {
+    std::vector<uint32_t> numbers;
+    numbers_in(directory, &numbers, kind);
+    for (const uint32_t number : numbers) names.push_back({kind, number});
+  }
+  return names;
 }
 
 // ---- the directory
@@ -131,35 +149,23 @@ uint64_t LogDirectory::free_bytes() const { return free_disk_of(descriptor()); }
 
 // ---- a file
 
-int StreamFile::create(int directory, const FileHeader& header, std::unique_ptr<StreamFile>* file) {
-  const std::string name = file_name(header.number, header.kind);
-  const int made =
-      openat(directory, name.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kNewFile);
+int StreamFile::create(int directory, const FileHeader& header, Name kind,
+                       std::unique_ptr<StreamFile>* file) {
+  const bool is_final = kind == Name::kFinal;
+  const std::string name =
+      is_final ? file_name(header.number, header.kind) : provisional_name(header.number);
+  const int flags = O_WRONLY | O_CREAT | O_CLOEXEC | (is_final ? O_EXCL : O_TRUNC);
+  const int made = openat(directory, name.c_str(), flags, kNewFile);
   if (made < 0) return errno;
   std::unique_ptr<StreamFile> created(new StreamFile(made, header));
+  created->is_named_ = is_final;
   int error = created->write(encode(header));
-  if (error == 0) error = created->sync();
-  if (error == 0) error = sync_directory(directory);
+  if (error == 0 && is_final) error = created->sync();
+  if (error == 0 && is_final) error = sync_directory(directory);
   if (error == 0) {
     *file = std::move(created);
   } else {
     unlinkat(directory, name.c_str(), 0);
-  }
-  return error;
-}
-
-int StreamFile::create_provisional(int directory, const FileHeader& header,
-                                   std::unique_ptr<StreamFile>* file) {
-  const int made = openat(directory, provisional_name(header.number).c_str(),
-                          O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, kNewFile);
-  if (made < 0) return errno;
-  std::unique_ptr<StreamFile> created(new StreamFile(made, header));
-  created->is_named_ = false;
-  const int error = created->write(encode(header));
-  if (error == 0) {
-    *file = std::move(created);
-  } else {
-    created->remove(directory);
   }
   return error;
 }

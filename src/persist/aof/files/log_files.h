@@ -7,6 +7,7 @@
 
 #include <cerrno>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -22,6 +23,10 @@ namespace cobnut::aof {
 
 inline bool is_full(int error) { return error == ENOSPC || error == EDQUOT; }
 
+// These turn an errno into a text such as "cannot sync PATH: Input/output error".
+Error disk_error(const char* what, const std::string& path, int error = errno);
+Status disk_status(const char* what, const std::string& path, int error);  // 0 gives Ok
+
 constexpr char kLockName[] = "lock";  // the file that LogDirectory locks
 
 // A file of the stream is called N.log.new until the disk has all files before it (W1).
@@ -30,9 +35,12 @@ inline std::string provisional_name(uint32_t number) {
   return file_name(number) + kProvisionalSuffix;
 }
 
+// Calls `f` for each entry of the directory, also for "." and "..".
+int for_each_name(const std::string& directory, const std::function<void(const char*)>& f);
 // The numbers of the log's files in a directory, in ascending order.
 int numbers_in(const std::string& directory, std::vector<uint32_t>* numbers,
                FileHeader::Kind kind = FileHeader::Kind::kLog);
+std::vector<FileName> files_in(const std::string& directory);  // both kinds; it ignores errors
 
 // Which directory a path leads to now. It may be another one after somebody has moved the first
 // away.
@@ -77,12 +85,11 @@ class LogDirectory {
 
 class StreamFile {
  public:
-  // Makes a file in the directory with this descriptor. It returns when the header and the file's
-  // name are on disk.
-  static int create(int directory, const FileHeader& header, std::unique_ptr<StreamFile>* file);
-  // The same under its provisional name, and without any sync.
-  static int create_provisional(int directory, const FileHeader& header,
-                                std::unique_ptr<StreamFile>* file);
+  // Makes a file in the directory with this descriptor. With a final name, it returns when the
+  // header and the name are on disk. With a provisional name, it syncs nothing.
+  enum class Name : uint8_t { kFinal, kProvisional };
+  static int create(int directory, const FileHeader& header, Name kind,
+                    std::unique_ptr<StreamFile>* file);
 
   // Appends. What was written before an error stays: the caller goes on at size().
   int write(Bytes bytes);

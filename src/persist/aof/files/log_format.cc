@@ -3,13 +3,13 @@
 #include <charconv>
 #include <cstring>
 
+#include "base/format.h"
 #include "base/xxh3.h"
 
 namespace cobnut::aof {
 namespace {
 
 constexpr Bytes kMagic = "COBNUTLG";
-Bytes suffix_of(FileHeader::Kind kind) { return kind == FileHeader::Kind::kLog ? ".log" : ".kept"; }
 
 constexpr size_t kFileSumAt = FileHeader::kBytes - sizeof(uint32_t);
 
@@ -65,9 +65,9 @@ Result<FileHeader> decode_file_header(Bytes bytes) {
   if (bytes.substr(0, kMagic.size()) != kMagic) return Error{"this is no file of a Cobnut log"};
   const auto reader = number_at<uint16_t>(bytes, 10);
   if (reader > kFormat) {
-    return Error{"only log format " + std::to_string(reader) +
-                 " can read it, and this server has format " + std::to_string(kFormat) +
-                 ": start the newer version"};
+    return Error{formatted(
+        "only log format {} can read it, and this server has format {}: start the newer version",
+        reader, kFormat)};
   }
   if (number_at<uint32_t>(bytes, kFileSumAt) != sum_of(bytes.substr(0, kFileSumAt)))
     return Error{"the file header is damaged"};
@@ -121,17 +121,13 @@ bool decode_frame_header(Bytes bytes, uint64_t salt, uint64_t offset, FrameHeade
 }
 
 std::string file_name(uint32_t number, FileHeader::Kind kind) {
-  return std::to_string(number) + std::string(suffix_of(kind));
+  return std::to_string(number) + (kind == FileHeader::Kind::kLog ? ".log" : ".kept");
 }
 
 uint32_t number_in(Bytes file_name, FileHeader::Kind kind) {
-  const Bytes suffix = suffix_of(kind);
-  if (!file_name.ends_with(suffix)) return 0;
-  const Bytes digits = file_name.substr(0, file_name.size() - suffix.size());
   uint32_t number = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  const bool whole = error == std::errc() && end == digits.data() + digits.size();
-  return whole && aof::file_name(number, kind) == file_name ? number : 0;
+  std::from_chars(file_name.begin(), file_name.end(), number);
+  return aof::file_name(number, kind) == file_name ? number : 0;
 }
 
 }  // namespace cobnut::aof

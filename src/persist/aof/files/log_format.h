@@ -28,20 +28,13 @@
 // a written word means is part of the format too: a command that changes what it does to old
 // arguments needs a new name here.
 //
-// Format 2 has more kinds of records (record.h), the files N.kept, and marks. A log is written in
-// format 1 until it needs one of these. So whoever uses none of the features behind them can go
-// back to a server that knows format 1 alone. Format 3 adds the records of the outbox
-// (executor/stores/outbox_records.h), and Record::Kind::kRename. Format 4 adds Record::has_map_ttl.
-// A file N.kept has format 2 even with that bit, since the marks replace the field that holds it.
-// Format 5 adds JSON documents and Bloom filters. A file N.kept may hold them too, and the file
-// with its marks has format 5 then. In the same way, format 6 adds streams with idempotent
-// producers or released entries. Format 7 adds the suggestions of FT.SUGADD, and the synonyms in
-// the replica set record of a search index. Format 8 adds Record::Kind::kPiece, and the steps of a
-// compaction: `from` may lie within a copy in parts or pieces, and it may equal that of the
-// compaction before. Then the higher `marks` tells the newer one.
+// A server writes every file in kFormat, and never appends to a file of an earlier run. So a log
+// may have files of several formats. src/persist/README.md lists what each format has added.
+//
+// After a step of a compaction, `from` may lie within a copy in parts or pieces, and it may equal
+// that of the compaction before. Then the higher `marks` tells the newer one.
 #pragma once
 
-#include <algorithm>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -49,21 +42,11 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "server_state/feature_table.h"
 
 namespace cobnut::aof {
 
-constexpr uint16_t kFirstFormat = 1;
-constexpr uint16_t kSecondFormat = 2;
-constexpr uint16_t kOutboxFormat = 3;
-constexpr uint16_t kRenameFormat = 3;
-constexpr uint16_t kMapTtlFormat = 4;
-constexpr uint16_t kPieceFormat = 8;
-constexpr uint16_t kStepFormat = 8;
-// The newest format that this server knows. Each format without a name here is a row of
-// kFeatureRows.
-constexpr uint16_t kFormat = std::max(kPieceFormat, kFeatures.rows().back().log_format);
-constexpr size_t kUnit = 8;  // bytes
+constexpr uint16_t kFormat = 8;  // the one that this server writes, and the newest that it reads
+constexpr size_t kUnit = 8;      // bytes
 
 struct FileHeader {
   static constexpr size_t kBytes = 128;
@@ -72,7 +55,7 @@ struct FileHeader {
     kBesideData = 2,       // the log began beside data that it does not hold
   };
   enum class Kind : uint8_t { kLog = 1, kKept = 2 };
-  uint16_t format = kFirstFormat;  // a reader must know at least this format
+  uint16_t format = kFormat;  // a reader must know at least this format
   Kind kind = Kind::kLog;
   uint8_t flags = 0;
   uint32_t number = 0;
@@ -96,7 +79,7 @@ struct FrameHeader {
     kCompactor = 1,  // copies of what is there: nothing has changed
     kCleanEnd = 2,   // the server has stopped after it
     // A replica has got these records from its master. A replay ignores expiry for them, since only
-    // the master removes expired keys. From format 2 on.
+    // the master removes expired keys.
     kBeforeAllExpiry = 4,
   };
   uint64_t bytes = 0;  // without this header

@@ -9,13 +9,14 @@
 
 #include "base/descriptor.h"
 #include "base/files.h"
+#include "base/format.h"
 
 namespace cobnut::aof {
 namespace {
 
 std::string newest_line(const NewestFile& newest) {
-  return "file=" + std::to_string(newest.number) + " bytes=" + std::to_string(newest.bytes) +
-         " skipped-before=" + std::to_string(newest.skipped_before) + "\n";
+  return formatted("file={} bytes={} skipped-before={}\n", newest.number, newest.bytes,
+                   newest.skipped_before);
 }
 
 uint64_t number_after(const std::string& line, const char* name) {

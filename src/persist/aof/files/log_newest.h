@@ -8,7 +8,7 @@
 //       same without its bytes, and the disk has that.
 //   N3  It speaks of the log that a start reads. So a log that began beside data is named when it
 //       holds everything.
-//   N4  A log of an earlier version lacks it, and is read as it is. Such a version ignores it.
+//   N4  A log of an earlier version lacks it, and is read as it is.
 #pragma once
 
 #include <cstdint>

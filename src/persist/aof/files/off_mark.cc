@@ -9,6 +9,7 @@
 #include <iterator>
 #include <vector>
 
+#include "base/format.h"
 #include "persist/aof/reader/log_reader.h"
 #include "persist/snapshot/dump_file.h"
 
@@ -18,7 +19,7 @@ namespace {
 constexpr char kName[] = "off";
 
 std::string mark_line(const OffMark& mark) {
-  return "last=" + std::to_string(mark.last) + " dump=" + mark.dump + "\n";
+  return formatted("last={} dump={}\n", mark.last, mark.dump);
 }
 
 }  // namespace
@@ -34,7 +35,7 @@ std::string fingerprint_of(const std::string& dump) {
   file.read(ends.data(), std::min(size, kEachEnd));
   file.seekg(std::max<std::streamoff>(size - kEachEnd, 0));
   file.read(ends.data() + kEachEnd, std::min(size, kEachEnd));
-  return std::to_string(size) + "-" + std::to_string(sum_of(ends));
+  return formatted("{}-{}", size, sum_of(ends));
 }
 
 // A line that a crash has cut short is no mark.

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/descriptor.h"
+#include "base/format.h"
 #include "command_api/changes/record.h"
 #include "persist/aof/files/log_files.h"
 
@@ -183,8 +184,7 @@ Status LogReader::add_provisional(std::vector<StoredFile>* there) {
 }
 
 Status LogReader::damaged(uint32_t number, uint64_t offset, Bytes what) {
-  std::string text = path_of(number) + " is damaged at byte " + std::to_string(offset) + ": ";
-  text += what;
+  const std::string text = formatted("{} is damaged at byte {}: {}", path_of(number), offset, what);
   switch (skips_damage_in(number) ? OnCorruption::kSkip : how_.on_corruption) {
     case OnCorruption::kStop:
       return Error{text +
@@ -384,6 +384,15 @@ Result<std::shared_ptr<const CheckedFile>> LogReader::next() {
   return std::shared_ptr<const CheckedFile>(std::move(checked));
 }
 
+Status LogReader::for_each_file(const std::function<Status(const CheckedFile&)>& visit) {
+  for (;;) {
+    auto file = next();
+    RETURN_IF_ERROR(file);
+    if (*file == nullptr) return Ok{};
+    RETURN_IF_ERROR(visit(**file));
+  }
+}
+
 Status LogReader::read_frames(const StoredFile& file, bool may_be_torn, CheckedFile* checked) {
   FrameReader reader(file.header, checked->bytes->bytes());
   const uint64_t known = known_bytes(file);
@@ -427,15 +436,14 @@ void LogReader::leave_out_rest(uint32_t number) {
 
 Status LogReader::note_torn_end(const StoredFile& file, Bytes problem) {
   const uint64_t lost = file.bytes - std::min(file.bytes, end_offset_);
-  std::string text = path_of(file.number) + " ends in the middle of a write at byte " +
-                     std::to_string(end_offset_) + ": ";
-  text += problem;
+  const std::string text = formatted("{} ends in the middle of a write at byte {}: {}",
+                                     path_of(file.number), end_offset_, problem);
   if (!how_.cuts_torn_end) {
-    return Error{text + ". To start without its last " + std::to_string(lost) +
-                 " bytes, set aof-load-truncated to yes"};
+    return Error{formatted("{}. To start without its last {} bytes, set aof-load-truncated to yes",
+                           text, lost)};
   }
   torn_ = true;
-  notes_.push_back(text + "; its last " + std::to_string(lost) + " bytes are skipped");
+  notes_.push_back(formatted("{}; its last {} bytes are skipped", text, lost));
   return Ok{};
 }
 

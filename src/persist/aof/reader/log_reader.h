@@ -24,6 +24,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -127,6 +128,7 @@ class LogReader {
 
   // The next file that counts; nullptr: that was all.
   Result<std::shared_ptr<const CheckedFile>> next();
+  Status for_each_file(const std::function<Status(const CheckedFile&)>& visit);  // up to an error
 
   // The files of the stream that count; none: no log does.
   const std::vector<StoredFile>& files() const { return files_; }

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/format.h"
 #include "command_api/changes/record.h"
 #include "persist/aof/files/log_files.h"
 #include "persist/aof/reader/log_reader.h"
@@ -59,10 +60,8 @@ void LogReader::take_marks(const FileFrame& frame) {
     if (!read_record(&records, &argv, &record)) return;
     std::optional<MarksContent> marks = marks_in(record);
     if (!marks || marks->from != from_) continue;
-    mark_bits_.emplace_back(marks->counts);
-    marks->counts = mark_bits_.back();
-    mark_bits_.emplace_back(marks->used);
-    marks->used = mark_bits_.back();
+    marks->counts = mark_bits_.emplace_back(marks->counts);
+    marks->used = mark_bits_.emplace_back(marks->used);
     OlderFile*& file = older_by_name_[{kind_of(*marks), marks->file}];
     if (file == nullptr) file = &older_.emplace_back(OlderFile{marks->file, kind_of(*marks), {}});
     file->marks.push_back({*marks, record.db, frame.header.now_ms});
@@ -109,8 +108,7 @@ std::vector<std::string> LogReader::needless_kept() const {
 
 // Living keys would go with all that follows, so log-corrupt = "cut" does not help.
 Status LogReader::older_damaged(const std::string& path, uint64_t offset, Bytes what) {
-  std::string text = path + " is damaged at byte " + std::to_string(offset) + ": ";
-  text += what;
+  const std::string text = formatted("{} is damaged at byte {}: {}", path, offset, what);
   if (how_.on_corruption != OnCorruption::kSkip && newest_.skipped_before == 0) {
     return Error{
         text +

@@ -3,9 +3,10 @@
 #include <sys/stat.h>
 
 #include <cstdint>
-#include <ctime>
 #include <vector>
 
+#include "base/calendar.h"
+#include "base/format.h"
 #include "base/text.h"
 #include "command_api/changes/record.h"
 #include "command_api/changes/record_content.h"
@@ -19,19 +20,12 @@ namespace {
 
 using Count = unsigned long long;
 
-std::string as_date(int64_t unix_ms) {
-  const time_t seconds = unix_ms / 1000;
-  tm parts{};
-  char text[32] = "?";
-  if (gmtime_r(&seconds, &parts) != nullptr)
-    strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts);
-  return text;
-}
+std::string as_date(int64_t unix_ms) { return format_utc(unix_ms / 1000, "%Y-%m-%d %H:%M:%S UTC"); }
 
 std::string in_quotes(Bytes text) {
   std::string out;
   append_quoted(out, text.substr(0, kShownBytes));
-  if (text.size() > kShownBytes) out += "... (" + std::to_string(text.size()) + " bytes)";
+  if (text.size() > kShownBytes) out += formatted("... ({} bytes)", text.size());
   return out;
 }
 
@@ -45,16 +39,15 @@ std::string and_marks(uint32_t marks) {
 // Describes a record that concerns no single key. read_record() has refused malformed ones.
 std::string other_line_of(const Record& record) {
   if (const auto rename = rename_in(record)) {
-    return std::string(rename->command_name()) + ": the value of " + in_quotes(rename->from) +
-           " goes to " + in_quotes(rename->to) + " in database " + std::to_string(rename->to_db);
+    return formatted("{}: the value of {} goes to {} in database {}", rename->command_name(),
+                     in_quotes(rename->from), in_quotes(rename->to), rename->to_db);
   }
   if (const auto checkpoint = checkpoint_in(record))
-    return "bookmark: offset " + std::to_string(checkpoint->offset) + " of " + checkpoint->id;
+    return formatted("bookmark: offset {} of {}", checkpoint->offset, checkpoint->id);
   if (const auto marks = marks_in(record)) {
     const auto kind = static_cast<FileHeader::Kind>(marks->kind);
-    return "marks: which of " + std::to_string(marks->count) + " values in " +
-           file_name(marks->file, kind) + ", shard " + std::to_string(marks->shard) + " of " +
-           std::to_string(1u << marks->shards_log2) + ", count";
+    return formatted("marks: which of {} values in {}, shard {} of {}, count", marks->count,
+                     file_name(marks->file, kind), marks->shard, 1u << marks->shards_log2);
   }
   if (const auto clear = clear_in(record)) {
     std::string line = "no key any more that begins with " + in_quotes(clear->prefix);
@@ -62,17 +55,16 @@ std::string other_line_of(const Record& record) {
     return line;
   }
   const StoreContent store = *store_in(record);
-  return "store: " + std::to_string(store.what) + " " + std::to_string(store.number) + " " +
-         in_quotes(store.map) + " " + in_quotes(store.key);
+  return formatted("store: {} {} {} {}", store.what, store.number, in_quotes(store.map),
+                   in_quotes(store.key));
 }
 
 std::string piece_line_of(Bytes key, const PieceContent& piece) {
-  const std::string copy = "copy " + std::to_string(piece.copy) + " of " + in_quotes(key);
+  const std::string copy = formatted("copy {} of {}", piece.copy, in_quotes(key));
   const std::string pieces = std::to_string(piece.count) + " pieces";
   if (piece.step == PieceContent::Step::kOpen) return copy + " begins";
   if (piece.step == PieceContent::Step::kClose) return copy + " ends with " + pieces;
-  return copy + " has " + pieces + " from " + std::to_string(piece.first) +
-         " on: " + in_quotes(piece.bytes);
+  return formatted("{} has {} from {} on: {}", copy, pieces, piece.first, in_quotes(piece.bytes));
 }
 
 std::string line_of(const Record& record) {
@@ -80,7 +72,7 @@ std::string line_of(const Record& record) {
   if (record.kind == Record::Kind::kCompaction)
     return line + "cycle: the stream from " + file_name(record.from) + " on holds everything" +
            and_marks(record.marks);
-  if (record.db != 0) line += "database " + std::to_string(record.db) + ": ";
+  if (record.db != 0) line += formatted("database {}: ", record.db);
   if (record.flags & Record::kMade) line += "new ";
   if (record.flags & Record::kGone) line += "gone ";
   if (record.flags & Record::kStays) line += "spared ";
@@ -189,19 +181,17 @@ bool check_with(const std::string& directory, const ReadOptions& how, FILE* out)
   auto reader = LogReader::open(directory, how);
   if (!reader.ok()) return fail(reader.error());
   Counts counts;
-  for (;;) {
-    auto file = (*reader)->next();
-    if (!file.ok()) return fail(file.error());
-    if (*file == nullptr) break;
-    if ((*file)->marks != nullptr) {
-      if (fits_its_marks(**file)) continue;
-      const std::string why = (*file)->path + ": " + MarkedRecords::kMisfit;
-      if (!(*reader)->skips_damage_in((*file)->number)) return fail(why);
+  const Status read = (*reader)->for_each_file([&](const CheckedFile& file) -> Status {
+    if (file.marks == nullptr) {
+      for (const FileFrame& frame : file.frames) counts.add(frame);
+    } else if (!fits_its_marks(file)) {
+      const std::string why = file.path + ": " + MarkedRecords::kMisfit;
+      if (!(*reader)->skips_damage_in(file.number)) return Error{why};
       fprintf(out, "  %s\n", printable(why).c_str());
-      continue;
     }
-    for (const FileFrame& frame : (*file)->frames) counts.add(frame);
-  }
+    return Ok{};
+  });
+  if (!read.ok()) return fail(read.error());
   print_found(**reader, counts, out);
   return counts.malformed == 0;
 }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/prefetch.h"
 #include "command_api/changes/value_record.h"
@@ -90,9 +91,8 @@ void LogApplier::end() {
 Status LogApplier::apply(const SortedFile& sorted) {
   const CheckedFile& file = sorted.file();
   for (const SortedFile::Section& section : sorted.sections()) {
-    Status applied = apply_keyed(file, sorted.records(section, first_, shards_.size()));
-    if (applied.ok()) applied = end_section(file, section);
-    RETURN_IF_ERROR(applied);
+    RETURN_IF_ERROR(apply_keyed(file, sorted.records(section, first_, shards_.size())));
+    RETURN_IF_ERROR(end_section(file, section));
   }
   end_file(file);
   return Ok{};
@@ -149,7 +149,7 @@ Status LogApplier::end_section(const CheckedFile& file, const SortedFile::Sectio
   if (section.record != nullptr) add_to_batch(*section.frame, section.record);
   RETURN_IF_ERROR(apply_batch(file));
   if (section.problem == nullptr) return Ok{};
-  return judge(file, *section.frame, Error{section.problem});
+  return judge(file, *section.frame, section.problem);
 }
 
 LogLocation LogApplier::count(const CheckedFile& file, Keyspace& home) const {
@@ -260,7 +260,7 @@ Status LogApplier::apply(const CheckedFile& file, const Item& item) {
   const int db = std::max(record.db, rename_in(record).value_or(RenameContent{}).to_db);
   const Status has_database = check_database(db, shards_[0]->keyspace.databases());
   if (!has_database.ok()) return Error{file.path + ": " + has_database.error()};
-  return judge(file, *item.frame, applied);
+  return judge(file, *item.frame, applied.error());
 }
 
 void LogApplier::note_swap(const CheckedFile& file, const Record& record) {
@@ -330,7 +330,7 @@ Status LogApplier::apply_piece(const CheckedFile& file, const Item& item) {
     return Error{file.path + ": " + known.error()};
   const bool may_lack_opening = file.marks == nullptr;  // a step may put `from` within a copy
   auto added = pieces_.add(item.record, home, needs_copies(file), may_lack_opening);
-  if (!added.ok()) return judge(file, *item.frame, Error{added.error()});
+  if (!added.ok()) return judge(file, *item.frame, added.error());
   const LogLocation location = fragments_.add(item.record, item.location, home);
   if (*added == nullptr) return Ok{};
   PiecedValue& value = **added;
@@ -374,15 +374,15 @@ Status LogApplier::apply_rename(const Record& record) {
 }
 
 // What it means that a record of this frame could not be applied.
-Status LogApplier::judge(const CheckedFile& file, const FileFrame& frame, const Status& applied) {
-  if (applied.ok()) return Ok{};
+Status LogApplier::judge(const CheckedFile& file, const FileFrame& frame, Bytes why) {
   if (skips_ || reader_.skips_damage_in(file.number)) {
     failures_++;
     return Ok{};
   }
-  return Error{file.path + ": a record of the frame at byte " + std::to_string(frame.offset) +
-               " cannot be applied: " + applied.error() +
-               ". log-corrupt = \"skip\" leaves out such records"};
+  return Error{
+      formatted("{}: a record of the frame at byte {} cannot be applied: {}. log-corrupt = "
+                "\"skip\" leaves out such records",
+                file.path, frame.offset, why)};
 }
 
 // Frees what was removed before more is read. So a start takes no more memory than the server had.

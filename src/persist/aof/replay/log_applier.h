@@ -77,7 +77,7 @@ class LogApplier {
   Status apply_with_tier(const CheckedFile& file, std::span<const Item> batch);
   const Entry* stub_needed_by(const Item& item);
   Status apply(const CheckedFile& file, const Item& item);
-  Status judge(const CheckedFile& file, const FileFrame& frame, const Status& applied);
+  Status judge(const CheckedFile& file, const FileFrame& frame, Bytes why);
   void drop_unfinished();
   void end_file(const CheckedFile& file);
 

@@ -34,8 +34,6 @@ class LogReplay {
   LogReplay(Server& server, const LogReader& reader, bool skips);
   // Ends the threads, which unlock their shards.
   ~LogReplay();
-  LogReplay(const LogReplay&) = delete;
-  LogReplay& operator=(const LogReplay&) = delete;
 
   // Waits while too many files are not applied yet.
   void add(std::shared_ptr<const CheckedFile> file);

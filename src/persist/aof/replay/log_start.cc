@@ -16,19 +16,16 @@
 #include "base/numbers.h"
 #include "executor/tier/loading.h"
 #include "keyspace/scopes.h"
-#include "persist/aof/files/log_files.h"
+#include "persist/aof/files/log_backup.h"
 #include "persist/aof/files/log_newest.h"
 #include "persist/aof/replay/log_applier.h"
 #include "persist/aof/replay/log_replay.h"
 #include "persist/aof/writer/log_tail.h"
 #include "persist/snapshot/dump_file.h"
+#include "server_state/compression.h"
 
 namespace cobnut::aof {
 namespace {
-
-Error start_error(const char* what, const std::string& path) {
-  return Error{std::string("cannot ") + what + " " + path + ": " + strerror(errno)};
-}
 
 // The directory must not name what tidy() takes away (N2 of log_newest.h).
 Status name_what_stays(const std::string& directory, const LogReader& reader) {
@@ -41,9 +38,8 @@ Status name_what_stays(const std::string& directory, const LogReader& reader) {
   // A full disk may have no room for another name. Without any, the log is read as it stands.
   if (write_newest(directory, {.number = last, .skipped_before = named.skipped_before}) != 0 &&
       unlink(path.c_str()) != 0)
-    return start_error("replace", path);
-  errno = sync_directory(directory);
-  return errno == 0 ? Status(Ok{}) : start_error("sync", directory);
+    return disk_error("replace", path);
+  return disk_status("sync", directory, sync_directory(directory));
 }
 
 // After a kill, they and the files before them are in the system's memory alone (W1).
@@ -51,13 +47,11 @@ Status name_provisional_files(const std::string& directory, const LogReader& rea
   for (const uint32_t number : reader.provisional()) {
     const std::string path = reader.path_of(number);
     for (const std::string& each : {reader.path_of(number - 1), path}) {
-      errno = sync_file(each);
-      if (errno != 0) return start_error("sync", each);
+      RETURN_IF_ERROR(disk_status("sync", each, sync_file(each)));
     }
     if (rename(path.c_str(), (directory + "/" + file_name(number)).c_str()) != 0)
-      return start_error("rename", path);
-    errno = sync_directory(directory);
-    if (errno != 0) return start_error("sync", directory);
+      return disk_error("rename", path);
+    RETURN_IF_ERROR(disk_status("sync", directory, sync_directory(directory)));
   }
   return Ok{};
 }
@@ -71,31 +65,29 @@ Status tidy(const std::string& directory, const LogReader& reader, LogTail* tail
   std::ranges::sort(left_out, std::greater());
   for (const uint32_t number : left_out) {
     const std::string path = reader.path_of(number);
-    if (rename(path.c_str(), (path + ".dropped").c_str()) != 0) return start_error("rename", path);
-    log::warning("aof", "%s is ignored, and was renamed to %s.dropped", path.c_str(), path.c_str());
+    if (rename(path.c_str(), (path + ".dropped").c_str()) != 0) return disk_error("rename", path);
+    log::warning("aof", "{} is ignored, and was renamed to {}.dropped", path, path);
   }
   if (!left_out.empty()) {
-    errno = sync_directory(directory);
-    if (errno != 0) return start_error("sync", directory);
+    RETURN_IF_ERROR(disk_status("sync", directory, sync_directory(directory)));
   }
   if (!reader.files().empty()) {
     const StoredFile& last = reader.files().back();
     const std::string path = reader.path_of(last.number);
     if (reader.end_offset() < last.bytes &&
         truncate(path.c_str(), static_cast<off_t>(reader.end_offset())) != 0)
-      return start_error("cut", path);
+      return disk_error("cut", path);
     // After a kill its end is in the system's memory alone.
-    errno = sync_file(path);
-    if (errno != 0) return start_error("sync", path);
+    RETURN_IF_ERROR(disk_status("sync", path, sync_file(path)));
   }
   for (const uint32_t number : reader.needless()) {
     if (tail != nullptr && number < reader.from())
       tail->before_delete(directory, {.number = number});
     if (unlink(reader.path_of(number).c_str()) != 0 && errno != ENOENT)
-      return start_error("remove", reader.path_of(number));
+      return disk_error("remove", reader.path_of(number));
   }
   for (const std::string& path : reader.needless_kept()) {
-    if (unlink(path.c_str()) != 0 && errno != ENOENT) return start_error("remove", path);
+    if (unlink(path.c_str()) != 0 && errno != ENOENT) return disk_error("remove", path);
   }
   return Ok{};
 }
@@ -135,28 +127,58 @@ Status apply_all(Server& server, LogReader& reader, LogReplay& replay) {
     server.saving.loaded_bytes.fetch_add(bytes);
   }
   RETURN_IF_ERROR(replay.finish());
-  for (const std::string& note : reader.notes()) log::warning("aof", "%s", note.c_str());
+  for (const std::string& note : reader.notes()) log::warning("aof", "{}", note);
   if (replay.failures() > 0) {
-    log::warning("aof", "%llu records could not be applied, and are skipped",
-                 static_cast<unsigned long long>(replay.failures()));
+    log::warning("aof", "{} records could not be applied, and are skipped", replay.failures());
   }
   uint64_t keys = 0;
   for (const Shard* shard : server.shards) keys += shard->keyspace.stats().keys.get();
   if (!reader.files().empty()) {
-    log::info("aof", "the AOF is loaded files=%zu keys=%llu ms=%lld",
-              reader.files().size() + reader.older_files(), static_cast<unsigned long long>(keys),
-              static_cast<long long>(monotonic_clock_ms() - began_ms));
+    log::info("aof", "the AOF is loaded files={} keys={} ms={}",
+              reader.files().size() + reader.older_files(), keys, monotonic_clock_ms() - began_ms);
   }
   return Ok{};
 }
 
-Status for_files(LogReader& reader, const std::function<Status(const CheckedFile&)>& f) {
-  for (;;) {
-    auto file = reader.next();
-    RETURN_IF_ERROR(file);
-    if (*file == nullptr) return Ok{};
-    RETURN_IF_ERROR(f(**file));
+// ---- the copies of an unfinished compaction
+
+// Less is no compaction, but perhaps a checkpoint or the mark of a graceful stop.
+constexpr uint64_t kUnfinishedBytesMin = 64 << 10;
+// Large collections may need all the free space for their pops, but can do without this part (W15).
+constexpr uint64_t kHarmlessPartOfRoom = 64;
+
+// The offset after the last frame that a start needs. Nothing: the file is damaged.
+std::optional<uint64_t> needed_bytes_of(const LogReader& log, const StoredFile& file) {
+  auto bytes = FileBytes::read(log.path_of(file.number));
+  if (!bytes.ok()) return std::nullopt;
+  FrameReader reader(file.header, (*bytes)->bytes());
+  uint64_t needed = FileHeader::kBytes;
+  for (FileFrame frame; reader.next(&frame);) {
+    const bool is_copy = (frame.header.flags & FrameHeader::kCompactor) != 0;
+    if (is_copy ? compaction_in(frame).from != 0 : !frame.records.empty()) needed = reader.offset();
   }
+  const uint64_t known = file.number == log.newest().number ? log.newest().bytes : 0;
+  if (reader.offset() < known) return std::nullopt;
+  const bool may_be_torn = file.number == log.files().back().number && !reader.was_durable();
+  if (!reader.problem().empty() && !may_be_torn) return std::nullopt;
+  return needed;
+}
+
+// The log then ends after `bytes` of files()[last]. Returns 0 or errno. Numbers may not have gaps,
+// so the newest file goes first, and the directory is synced before each step (N2).
+int cut_log_after(const LogDirectory& directory, const LogReader& log, size_t last,
+                  uint64_t bytes) {
+  const std::vector<StoredFile>& files = log.files();
+  // A full disk has no room for another name. Without any, the log is read as it stands.
+  if (unlinkat(directory.descriptor(), kNewestName, 0) != 0 && errno != ENOENT) return errno;
+  for (size_t i = files.size() - 1; i > last; i--) {
+    if (const int error = directory.sync(); error != 0) return error;
+    if (unlink(log.path_of(files[i].number).c_str()) != 0) return errno;
+  }
+  if (const int error = directory.sync(); error != 0) return error;
+  if (bytes == files[last].bytes) return 0;
+  const std::string path = log.path_of(files[last].number);
+  return truncate(path.c_str(), static_cast<off_t>(bytes)) == 0 ? sync_file(path) : errno;
 }
 
 }  // namespace
@@ -167,14 +189,46 @@ std::optional<uint64_t> seed_of_log(const std::string& directory) {
   for (size_t i = numbers.size(); i-- > 0;) {
     char bytes[FileHeader::kBytes];
     const std::string path = directory + "/" + file_name(numbers[i]);
-    const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (file < 0) continue;
-    const ssize_t got = read(file, bytes, sizeof bytes);
-    close(file);
+    const Descriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!file.is_open()) continue;
+    const ssize_t got = read(file.get(), bytes, sizeof bytes);
     auto header = decode_file_header({bytes, static_cast<size_t>(std::max<ssize_t>(got, 0))});
     if (header.ok()) return header->hash_seed;
   }
   return std::nullopt;
+}
+
+void cut_unfinished_copies(const LogDirectory& directory, uint64_t reserve) {
+  auto opened = LogReader::open(directory.path(), {});
+  if (!opened.ok()) return;
+  const LogReader& log = **opened;
+  const std::vector<StoredFile>& files = log.files();
+  if (files.empty() || !log.left_out().empty() || log.newest().skipped_before != 0) return;
+  uint64_t freed = 0, needed = 0;
+  size_t last = files.size() - 1;
+  for (;; last--) {
+    const StoredFile& file = files[last];
+    const std::optional<uint64_t> bytes = needed_bytes_of(log, file);
+    if (!bytes) return;
+    needed = *bytes;
+    const bool tells_of_failure = (file.header.flags & FileHeader::kAfterFailedSync) != 0;
+    if (needed > FileHeader::kBytes || last == 0 || tells_of_failure) break;
+    if (file.header.previous_file_bytes != files[last - 1].bytes) return;
+    freed += file.bytes;
+  }
+  // A log without the end of its compaction is damaged, and the start reports that.
+  if (needed == FileHeader::kBytes && last == 0 && log.from() != 0) return;
+  if (is_shared_file(log.path_of(files[last].number))) needed = files[last].bytes;
+  freed += files[last].bytes - needed;
+  const uint64_t room = beyond(directory.free_bytes(), reserve);
+  if (freed < std::max(kUnfinishedBytesMin, room / kHarmlessPartOfRoom)) return;
+  if (const int error = cut_log_after(directory, log, last, needed); error != 0) {
+    log::warning("aof", "cannot remove the copies of an unfinished compaction: {}",
+                 strerror(error));
+    return;
+  }
+  log::info("aof", "the disk is short of space, so an unfinished compaction is removed bytes={}",
+            freed);
 }
 
 Result<LoadedLog> load_log(Server& server, const std::string& directory,
@@ -203,9 +257,8 @@ Status reload_log(Server& server, const std::string& directory, const ReadOption
   auto checked = LogReader::open(directory, how);
   RETURN_IF_ERROR(checked);
   if ((*checked)->files().empty()) return Error{"no data log in " + directory + " holds all keys"};
-  Status sound = for_files(**checked, [](const CheckedFile&) { return Status(Ok{}); });
-  RETURN_IF_ERROR(sound);
-  for (const std::string& note : (*checked)->notes()) log::warning("aof", "%s", note.c_str());
+  RETURN_IF_ERROR((*checked)->for_each_file([](const CheckedFile&) { return Ok{}; }));
+  for (const std::string& note : (*checked)->notes()) log::warning("aof", "{}", note);
 
   auto reader = LogReader::open(directory, how);
   RETURN_IF_ERROR(reader);
@@ -216,9 +269,8 @@ Status reload_log(Server& server, const std::string& directory, const ReadOption
   // A record that cannot be applied costs its own change, and not the keys that follow.
   LogApplier applier(server, **reader, true, 0, server.shards.size());
   applier.begin();
-  Status applied = for_files(**reader, [&](const CheckedFile& file) {
-    return applier.apply(SortedFile(file, server.shards));
-  });
+  Status applied = (*reader)->for_each_file(
+      [&](const CheckedFile& file) { return applier.apply(SortedFile(file, server.shards)); });
   applier.end();
   server.compression.end_loading();
   if (!applied.ok() || applier.failures() == 0) return applied;

@@ -9,6 +9,7 @@
 
 #include "base/result.h"
 #include "persist/aof/compactor/value_parts.h"
+#include "persist/aof/files/log_files.h"
 #include "persist/aof/files/swap_history.h"
 #include "persist/aof/reader/log_reader.h"
 #include "server_state/server.h"
@@ -46,6 +47,16 @@ struct LogLoadOptions {
 // The seed of the key hash that the newest file names; nothing: there is no log. The log keeps its
 // seed over restarts, since parts of large values are ranges of hashes.
 std::optional<uint64_t> seed_of_log(const std::string& directory);
+
+// Gives a start on a full disk the space back that an unfinished compaction has taken. Copies at
+// the end of the log change nothing. Without them, the log is as a crash would have left it a
+// little earlier. Version 0.6.0 lets such copies take the last byte of a disk.
+//
+// Removes all frames after the last change or the end of the last compaction. It leaves a damaged
+// log as it is. After an error or a crash, the log is valid, and some of the copies remain.
+// It keeps copies that are small beside the free space above `reserve` bytes.
+// REQUIRES: the log is not loaded yet.
+void cut_unfinished_copies(const LogDirectory& directory, uint64_t reserve);
 
 // Reads the log in `directory` (DIR/log; it need not exist), applies all of it to the shards, and
 // cuts a torn end. Files that do not count are gone afterwards. The main thread calls it while the

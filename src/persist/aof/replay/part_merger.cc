@@ -143,9 +143,6 @@ bool is_mergeable(Type type) {
 
 }  // namespace
 
-PartMerger::PartMerger() = default;
-PartMerger::~PartMerger() = default;
-
 Status PartMerger::apply(const Record& record, const Key& key, Keyspace& home, uint64_t hash_seed,
                          const Options& options) {
   const std::optional<PartContent> part = part_in(record);

@@ -30,9 +30,6 @@ struct MergeTarget;
 
 class PartMerger {
  public:
-  PartMerger();
-  ~PartMerger();
-
   // `hash_seed` is from the header of the record's file. Afterwards `home` ignores expiry.
   // REQUIRES: the value of the key is not cold.
   Status apply(const Record& record, const Key& key, Keyspace& home, uint64_t hash_seed,

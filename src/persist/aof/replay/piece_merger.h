@@ -24,17 +24,37 @@
 #include "command_api/changes/record_content.h"
 #include "keyspace/keyspace.h"
 #include "persist/aof/files/log_format.h"
-#include "persist/aof/replay/compressed_body.h"
+#include "rdb/reader.h"
 
 namespace cobnut::aof {
+
+// The serialized form of a list or a stream that will be compressed once it is loaded. It is kept
+// compressed too, and expands only where it is being read. So a start never needs the plain size of
+// such a value.
+class CompressedBody final : public rdb::LazyBytes {
+ public:
+  ~CompressedBody() override;
+
+  Status append(Bytes bytes);
+  // Ends the appending. Afterwards the bytes can be read, once.
+  Status finish();
+
+  // -- LazyBytes
+  const char* bring(const char* end) override;
+  void forget(const char* end) override;
+
+ private:
+  std::deque<std::string> chunks_;  // in the form of compression/block_codec.h; not yet brought
+  size_t size_ = 0;
+  char* addresses_ = nullptr;           // for all plain bytes
+  size_t forgotten_ = 0, brought_ = 0;  // the part that is in memory
+};
 
 // What the log has of one copy so far.
 class PiecedValue {
  public:
   PiecedValue(const Record& opening, uint64_t copy, PlainDepths depths);
   ~PiecedValue();
-  PiecedValue(const PiecedValue&) = delete;
-  PiecedValue& operator=(const PiecedValue&) = delete;
 
   bool is_of(int db, Bytes key) const { return db == db_ && key == key_; }
   uint64_t copy() const { return copy_; }

@@ -1,6 +1,5 @@
 #include "persist/aof/replay/redis_files.h"
 
-#include <dirent.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -23,16 +22,10 @@ int64_t changed_ns(const std::string& path) {
 
 int64_t files_changed_ns(const std::string& directory) {
   int64_t newest = 0;
-  DIR* const entries = opendir(directory.c_str());
-  if (entries == nullptr) return newest;
-  while (const dirent* entry = readdir(entries)) {
-    const std::string name = entry->d_name;
-    if (name == "." || name == ".." || name == "lock" || name == "off") continue;
-    std::string path = directory + "/";
-    path += name;
-    newest = std::max(newest, changed_ns(path));
-  }
-  closedir(entries);
+  for_each_name(directory, [&](Bytes name) {
+    if (name == "." || name == ".." || name == "lock" || name == "off") return;
+    newest = std::max(newest, changed_ns(directory + "/" + std::string(name)));
+  });
   return newest;
 }
 

@@ -178,15 +178,6 @@ uint32_t LogStream::begin_file() {
   return serial_;
 }
 
-// The format rises last: another thread that sees it appends to the new file.
-void LogStream::need_format(uint16_t format) {
-  if (format_.load() >= format) return;
-  const MutexLock guard(mutex_);
-  if (format_.load() >= format) return;
-  next_serial();
-  format_.store(format);
-}
-
 // ---- readers
 
 // The other fields change while the log's thread writes the frame (S1).
@@ -226,6 +217,7 @@ Chunk logged_part(Chunk chunk) {
     at += sizeof frame + frame.bytes;
     if (has_unlogged(frame)) {
       logged.clear();
+      logged.reserve(records.size());
       append_logged_records(logged, records);
       if (logged.empty()) continue;
       records = logged;

@@ -77,8 +77,6 @@ class StreamReader {
   // The mailbox belongs to the reading thread, and wakes it when frames are appended.
   StreamReader(LogStream& stream, Mailbox& mailbox, PauseReason pause_reason)
       : stream_(stream), mailbox_(mailbox), pause_reason_(pause_reason) {}
-  StreamReader(const StreamReader&) = delete;
-  StreamReader& operator=(const StreamReader&) = delete;
 
   // -- the reader's thread, or one thread at a time
   // All that was appended since the last call, in order; nothing while the stream does not have
@@ -163,9 +161,6 @@ class LogStream {
     return forced_file_bytes_or(fitted_file_bytes_.load(std::memory_order_relaxed));
   }
   uint64_t usual_file_bytes() const { return forced_file_bytes_or(kFileBytes); }  // on any disk
-  // Call it before the first record that needs this format. A new file then begins.
-  void need_format(uint16_t format);
-  uint16_t format() const { return format_.load(); }
 
   uint64_t appended() const { return appended_.load(); }
   // Bytes that some reader has not released.
@@ -239,9 +234,8 @@ class LogStream {
   uint32_t serial_ GUARDED_BY(mutex_) = 0;
   uint64_t file_began_ GUARDED_BY(mutex_) = 0;  // position
   std::atomic<uint64_t> fitted_file_bytes_{kFileBytes};
-  std::atomic<uint64_t> forced_file_bytes_{0};  // 0: none
-  std::atomic<uint64_t> released_{0};           // by all readers: position
-  std::atomic<uint16_t> format_{1};
+  std::atomic<uint64_t> forced_file_bytes_{0};     // 0: none
+  std::atomic<uint64_t> released_{0};              // by all readers: position
   std::atomic<uint64_t> pause_after_{UINT64_MAX};  // the least position at which a reader is behind
   // Changes under the mutex while all shards are held. So either of the two is enough to read it.
   std::vector<StreamReader*> readers_;

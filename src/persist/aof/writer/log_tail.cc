@@ -25,16 +25,6 @@ std::string path_in(const std::string& directory, FileName name) {
   return directory + "/" + file_name(name.number, name.kind);
 }
 
-std::vector<FileName> files_in(const std::string& directory) {
-  std::vector<FileName> names;
-  for (const FileHeader::Kind kind : {FileHeader::Kind::kLog, FileHeader::Kind::kKept}) {
-    std::vector<uint32_t> numbers;
-    numbers_in(directory, &numbers, kind);
-    for (const uint32_t number : numbers) names.push_back({kind, number});
-  }
-  return names;
-}
-
 }  // namespace
 
 void LogTail::remove_links(const std::string& log_directory) {
@@ -98,8 +88,7 @@ void LogTail::note_hidden_break(const std::string& log_directory) {
   const MutexLock lock(mutex_);
   note_break();
   const std::string path = log_directory + kLinkDirectory + kBreakMark;
-  const int mark = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, kBreakMarkMode);
-  if (mark >= 0) close(mark);
+  const Descriptor mark(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, kBreakMarkMode));
 }
 
 // The number of a kept file may come again, so an existing link stays.
@@ -200,10 +189,8 @@ void LogTail::need_nothing() {
 void LogTail::keep_reserve(uint64_t min_free_bytes) {
   if (held_bytes() == 0) return;
   const uint64_t margin = std::max(std::min(held_bytes(), min_free_bytes), kLinkMarginLeastBytes);
-  const int opened = ::open(directory().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const uint64_t free_bytes = free_disk_of(opened);
-  if (opened >= 0) close(opened);
-  if (free_bytes < min_free_bytes + margin) {
+  const Descriptor opened(::open(directory().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (free_disk_of(opened.get()) < min_free_bytes + margin) {
     const MutexLock lock(mutex_);
     loss_ = "the files that wait for the archive have reached the reserve of the disk";
     need_nothing();

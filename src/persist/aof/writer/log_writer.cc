@@ -152,8 +152,7 @@ bool LogWriter::run_round(int64_t* stop_by_ms) {
     }
     *stop_by_ms = std::min(*stop_by_ms, monotonic_clock_ms() + kGiveUpMs);
     if (monotonic_clock_ms() >= *stop_by_ms) {
-      log::warning("aof", "cannot write the last changes to disk: bytes=%llu are lost",
-                   static_cast<unsigned long long>(unsynced));
+      log::warning("aof", "cannot write the last changes to disk: bytes={} are lost", unsynced);
       return false;
     }
   }
@@ -216,7 +215,8 @@ int LogWriter::make_file(uint8_t flags) {
   ASSERT(!sealed_ && file_ == nullptr && closed_.empty());  // W1
   const FileHeader header = next_header(flags);
   std::unique_ptr<StreamFile> made;
-  if (const int error = StreamFile::create(directory_->descriptor(), header, &made); error != 0)
+  if (const int error =
+          StreamFile::create(directory_->descriptor(), header, StreamFile::Name::kFinal, &made))
     return error;
   ASSERT(made->is_synced());  // N1
   if (const int error = name_newest(header.number, made->synced()); error != 0) {
@@ -273,10 +273,10 @@ void LogWriter::mark_silence() {
 
 void LogWriter::sync_if_due(bool wanted) {
   if (file_ == nullptr || (written_ == server_.aof.durable.load() && closed_.empty())) return;
-  const FsyncPolicy rule = fsync_policy_.load();
+  const AppendFsync rule = fsync_policy_.load();
   const bool second_is_over = monotonic_clock_ms() - synced_ms_ >= kSyncEveryMs;
-  if (wanted || !closed_.empty() || rule == FsyncPolicy::kAlways ||
-      (rule == FsyncPolicy::kEverySecond && second_is_over))
+  if (wanted || !closed_.empty() || rule == AppendFsync::kAlways ||
+      (rule == AppendFsync::kEverysec && second_is_over))
     sync(Turn::kLent);
   if (wanted && server_.aof.durable.load() != stream_.appended() && !pending_.empty())
     sync_wanted_.store(true);
@@ -305,7 +305,7 @@ bool LogWriter::sync_oldest_file(Turn turn) {
   int error = 0;
   const auto sync_file = [&] {
     // With appendfsync always the replies wait for the sync itself, so a yield would delay them.
-    if (turn == Turn::kLent && fsync_policy_.load() != FsyncPolicy::kAlways)
+    if (turn == Turn::kLent && fsync_policy_.load() != AppendFsync::kAlways)
       file.prepare_sync(size);
     error = file.sync_beside_writes();
   };
@@ -376,11 +376,11 @@ void LogWriter::idle(bool worked) {
   const bool quiet = monotonic_clock_ms() - worked_ms_ >= kQuietMs;
   const bool loops_write =
       std::exchange(others_wrote_, false) && !server_.aof.compaction_runs.load();
-  if (fsync_policy_.load() != FsyncPolicy::kAlways && (worked || !quiet))
+  if (fsync_policy_.load() != AppendFsync::kAlways && (worked || !quiet))
     return sleep(loops_write ? kLongNapMs : kNapMs);
   if (!prepare_sleep()) return;
   const bool will_sync =
-      fsync_policy_.load() == FsyncPolicy::kEverySecond && written_ != server_.aof.durable.load();
+      fsync_policy_.load() == AppendFsync::kEverysec && written_ != server_.aof.durable.load();
   const int64_t sync_in_ms = synced_ms_ + kSyncEveryMs - monotonic_clock_ms();
   const int64_t most_ms = allowed_.load() == DiskUse::kGrow ? kSleepMs : kRetryMs;
   sleep(will_sync ? std::clamp<int64_t>(sync_in_ms, 1, most_ms) : most_ms);

@@ -60,6 +60,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/mutex.h"
 #include "base/worker.h"
 #include "persist/aof/files/log_files.h"
@@ -72,8 +73,6 @@
 #include "server_state/server.h"
 
 namespace cobnut::aof {
-
-enum class FsyncPolicy : uint8_t { kAlways, kEverySecond, kNever };
 
 class LogWriter final : public Mailbox {
  public:
@@ -117,7 +116,7 @@ class LogWriter final : public Mailbox {
   }
   void sync_soon();   // whatever the rule says
   void retry_soon();  // after a failure (W5)
-  void set_fsync_policy(FsyncPolicy rule) { fsync_policy_.store(rule); }
+  void set_fsync_policy(AppendFsync rule) { fsync_policy_.store(rule); }
   void set_free_least(uint64_t bytes) { disk_.set_min_free(bytes); }
   uint64_t changes_until() const { return changes_until_.load(); }
   std::string refusal(DiskUse use) const;                     // as AppendOnlyLog::refusal()
@@ -169,7 +168,7 @@ class LogWriter final : public Mailbox {
   void give_up_copies();
 
  private:
-  static constexpr int64_t kRetryLeastMs = 1000, kRetryMostMs = 60'000;
+  static constexpr int64_t kRetryLeastMs = 1000, kResumePauseMsMin = 250;
   static constexpr int64_t kHoldMsMax = 5000;
   // Files that are complete and not synced: 64 MiB. Then frames wait for the disk in memory.
   static constexpr size_t kClosedFilesMax = 8;
@@ -289,7 +288,7 @@ class LogWriter final : public Mailbox {
   std::atomic<bool> is_whole_{true};
   std::atomic<bool> is_suspended_{false};
   std::atomic<uint64_t> live_bytes_{DiskReading::kUnknown};
-  std::atomic<FsyncPolicy> fsync_policy_{FsyncPolicy::kEverySecond};
+  std::atomic<AppendFsync> fsync_policy_{AppendFsync::kEverysec};
   DrainRoom drain_room_{server_};
   DiskSpace disk_{drain_room_};
   std::atomic<bool> holds_for_drain_{false};
@@ -347,9 +346,9 @@ class LogWriter final : public Mailbox {
   int64_t worked_ms_ = 0;
   int64_t space_checked_ms_ = 0;
   int64_t failed_ms_ = 0;
-  int64_t retry_after_ms_ = kRetryLeastMs;  // counted from failed_ms_
-  int64_t resumes_ms_ = 0;                  // a suspended log does not begin anew before
-  int64_t resume_pause_ms_ = 0;             // grows with each new log that has lacked room
+  Backoff retry_after_ms_{kRetryLeastMs, 60'000};  // next() counts from failed_ms_
+  int64_t resumes_ms_ = 0;                         // a suspended log does not begin anew before
+  Backoff resume_pause_ms_{kResumePauseMsMin, 60'000};  // grows with each new log that lacks room
 };
 
 }  // namespace cobnut::aof

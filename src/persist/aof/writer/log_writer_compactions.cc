@@ -87,7 +87,7 @@ void LogWriter::finish_compaction() {
   aof.write_ok.store(!disk_full_);
   if (aof.failed.load() && !disk_full_) aof.in_kernel.store(written_);  // before writes are served
   if (aof.failed.exchange(false)) {
-    retry_after_ms_ = kRetryLeastMs;
+    retry_after_ms_.reset();
     log::info("aof", "all keys are on disk again: commands that write are served");
     aof.durable.store(synced_);
     tell_loops();
@@ -164,7 +164,7 @@ void LogWriter::drop_files(uint32_t from, const std::set<FileName>& marked) {
       drain_room_.note_deleted(files.bytes_of(name));
       const int error = directory_->remove(name.number, name.kind);
       if (error == 0 || error == ENOENT) continue;
-      log::warning("aof", "cannot delete %s: %s", path.c_str(), strerror(error));
+      log::warning("aof", "cannot delete {}: {}", path, strerror(error));
     }
   });
   for (const FileName name : names) files_.erase(name);

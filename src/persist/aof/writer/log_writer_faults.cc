@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "executor/locks/shard_guard.h"
 #include "persist/aof/writer/log_writer.h"
@@ -24,7 +25,7 @@ constexpr uint64_t kBytesBetweenHoldsMin = 64 << 10;  // W15
 std::string describe_drain_reserve(const DiskReading& disk) {
   const uint64_t bytes = disk.drain_reserve();
   if (bytes == 0) return {};
-  return ", plus " + std::to_string((bytes >> 20) + 1) + " MiB for draining large collections";
+  return formatted(", plus {} MiB for draining large collections", (bytes >> 20) + 1);
 }
 
 const char* describe_allowed(DiskUse allowed) {
@@ -59,8 +60,8 @@ void LogWriter::disk_is_full() {
   disk_full_ = true;
   log::warning("aof",
                "the disk is full: the last changes wait in memory, and commands that write are "
-               "refused until there is room directory=%s",
-               directory_->path().c_str());
+               "refused until there is room directory={}",
+               directory_->path());
   disk_.release_ballast();
   checks_space_at_ = 0;
   check_free_space();  // first, so that no further write is acknowledged
@@ -106,10 +107,9 @@ void LogWriter::judge_disk(const DiskReading& disk) {
     if (hold_writers(allowed)) allowed = DiskUse::kGrow;
   }
   if (allowed != allowed_.exchange(allowed) && !server_.aof.failed.load()) {
-    log::warning("aof", "the disk of %s has %llu MiB free, min-free-disk is %llu MiB%s: %s",
-                 directory_->path().c_str(), static_cast<unsigned long long>(disk.free >> 20),
-                 static_cast<unsigned long long>(disk.min_free >> 20),
-                 describe_drain_reserve(disk).c_str(), describe_allowed(allowed));
+    log::warning("aof", "the disk of {} has {} MiB free, min-free-disk is {} MiB{}: {}",
+                 directory_->path(), disk.free >> 20, disk.min_free >> 20,
+                 describe_drain_reserve(disk), describe_allowed(allowed));
   }
   server_.write_guards.set(WriteGuard::kLog,
                            allowed != DiskUse::kGrow || server_.aof.failed.load());
@@ -216,9 +216,9 @@ void LogWriter::restart_unfinished_log() {
 
 void LogWriter::disk_failed(const char* what, int error) {
   log::warning("aof",
-               "cannot %s: %s; commands that write are refused until all keys are written to a new "
-               "file directory=%s",
-               what, strerror(error), directory_->path().c_str());
+               "cannot {}: {}; commands that write are refused until all keys are written to a new "
+               "file directory={}",
+               what, strerror(error), directory_->path());
   {
     const MutexLock guard(mutex_);
     failure_reason_ = strerror(error);
@@ -251,8 +251,7 @@ void LogWriter::take_back_chunk() {
 void LogWriter::unseal(const Chunk& chunk) const {
   const uint32_t note = has_changes_ ? 0 : uint32_t{LogStream::kExpiry};
   for (size_t at = 0; at < chunk.size;) {
-    LogStream::Frame frame;
-    memcpy(&frame, chunk.bytes + at, sizeof frame);
+    const auto frame = load_as<LogStream::Frame>(chunk.bytes + at);
     memcpy(chunk.bytes + at + FrameHeader::kDurableAt, &note, sizeof note);
     at += sizeof frame + frame.bytes;
   }
@@ -262,9 +261,9 @@ void LogWriter::recover() {
   forget_needs();
   const int64_t now_ms = monotonic_clock_ms();
   if (file_ != nullptr) return;
-  if (!retry_wanted_.exchange(false) && now_ms - failed_ms_ < retry_after_ms_) return;
+  if (!retry_wanted_.exchange(false) && now_ms - failed_ms_ < retry_after_ms_.next()) return;
   failed_ms_ = now_ms;
-  retry_after_ms_ = std::min(2 * retry_after_ms_, kRetryMostMs);
+  retry_after_ms_.grow();
   drop_provisional_files(last_needed_);
   if (const int error = name_files_after_failure(); error != 0)
     return handle_error({"create a file", error});

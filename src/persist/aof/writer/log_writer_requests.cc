@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "persist/aof/files/log_backup.h"
 #include "persist/aof/writer/log_writer.h"
+#include "server_state/stores.h"
 
 namespace cobnut::aof {
 namespace {
@@ -117,7 +118,7 @@ int LogWriter::begin_log(Beginning& beginning) {
     publish_written(written_);
     pending_off_mark_ = {};
     last_needed_ = file_->header().number;
-    retry_after_ms_ = kRetryLeastMs;
+    retry_after_ms_.reset();
     // The file was made, whatever happened before.
     server_.aof.write_ok.store(!disk_full_ && !is_suspended());
     return 0;
@@ -170,9 +171,9 @@ void LogWriter::end_log(const std::string& dump) {
   if (is_whole()) pending_off_mark_ = {.last = next_.number - 1, .dump = dump};
   if (const int error = write_pending_off_mark(); error != 0) {
     log::warning("aof",
-                 "cannot write to %s: %s; until that succeeds, a start with appendonly yes loads "
+                 "cannot write to {}: {}; until that succeeds, a start with appendonly yes loads "
                  "this AOF, even if dump.rdb is newer",
-                 directory_->path().c_str(), strerror(error));
+                 directory_->path(), strerror(error));
   }
 }
 
@@ -248,13 +249,9 @@ Status LogWriter::link_all(const std::string& name) {
   for (const auto& [file, file_stat] : files_.all()) {
     if (file.kind == FileHeader::Kind::kKept || file.number <= last) names.push_back(file);
   }
-  const bool is_marked = stream_.format() >= kOutboxFormat || server_.stores.outbox_keys() > 0 ||
-                         server_.cluster.has_bus() ||
-                         std::ranges::any_of(server_.stores.all(), &Store::mirror);
   const NewestFile newest{last, files_.bytes_of({.number = last}), skipped_before_};
   Status linked = Ok{};
-  wait_with(Turn::kLent,
-            [&] { linked = link_backup(*directory_, names, newest, name, is_marked); });
+  wait_with(Turn::kLent, [&] { linked = link_backup(*directory_, names, newest, name); });
   return linked;
 }
 

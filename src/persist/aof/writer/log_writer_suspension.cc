@@ -14,8 +14,6 @@
 namespace cobnut::aof {
 namespace {
 
-constexpr int64_t kResumePauseMsMin = 250, kResumePauseMsMax = 60'000;
-
 // It is a little more than the compactor asks for, so that the rewrite does begin.
 uint64_t room_to_resume(uint64_t live_bytes) { return live_bytes + live_bytes / 8 + (128 << 10); }
 
@@ -55,13 +53,13 @@ void LogWriter::suspend() {
     take_back_chunk();
     if (file_ != nullptr && !sync(Turn::kKept)) return;
     first_unfinished_ = next_.number;
-    resume_pause_ms_ = 0;
+    resume_pause_ms_.reset();
     is_whole_.store(false);  // before `durable` passes a frame that is dropped
   } else {
     restart_unfinished_log();
-    resume_pause_ms_ = std::clamp(2 * resume_pause_ms_, kResumePauseMsMin, kResumePauseMsMax);
+    resume_pause_ms_.grow();
   }
-  resumes_ms_ = monotonic_clock_ms() + resume_pause_ms_;
+  resumes_ms_ = monotonic_clock_ms() + resume_pause_ms_.pause();
   live_bytes_.store(DiskReading::kUnknown);
   is_suspended_.store(true);
   is_off_ = true;
@@ -69,11 +67,11 @@ void LogWriter::suspend() {
   server_.aof.write_ok.store(false);
   invalidate_compactions();
   judge_disk(read_disk());
-  log::warning("aof",
-               "the AOF is suspended, since its disk lacks room for the master's data: changes are "
-               "not durable until the keys fit; delete keys at the master, or add space "
-               "directory=%s",
-               directory_->path().c_str());
+  log::warning(
+      "aof",
+      "the AOF is suspended, since its disk lacks room for the master's data: changes are not "
+      "durable until the keys fit; delete keys at the master, or add space directory={}",
+      directory_->path());
 }
 
 // The log's thread calls it in each round, after it has dropped the frames.
@@ -90,7 +88,7 @@ void LogWriter::watch_suspended_log() {
   const DiskReading disk = read_disk();
   if (disk.spare(files_.bytes()) < needed) return;
   // The old files stay if there is room for both logs. After a failure that must be ample.
-  if (disk.spare(0) < (resume_pause_ms_ > kResumePauseMsMin ? 2 * needed : needed)) {
+  if (disk.spare(0) < (resume_pause_ms_.pause() > kResumePauseMsMin ? 2 * needed : needed)) {
     resumes_ms_ = now_ms + kRetryLeastMs;
     if (disk.spare(unshared_bytes(files_)) < needed || !replace_by_empty_log()) return;
   }

@@ -61,8 +61,7 @@ struct Setup {
 };
 
 TEST_CASE("log writer: frames are on disk in order, over many files") {
-  for (const FsyncPolicy rule :
-       {FsyncPolicy::kAlways, FsyncPolicy::kEverySecond, FsyncPolicy::kNever}) {
+  for (const AppendFsync rule : {AppendFsync::kAlways, AppendFsync::kEverysec, AppendFsync::kNo}) {
     Setup log;
     log.writer.set_fsync_policy(rule);
     REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
@@ -196,12 +195,12 @@ TEST_CASE("log writer: if another log cannot begin, the one before goes on") {
   CHECK(read == log.written);
 }
 
-TEST_CASE("log writer: files have format 1 until a record needs another") {
+TEST_CASE("log writer: each file has the newest format") {
   Setup log;
   REQUIRE(log.begin({.number = 1, .log_id = 7}).ok());
   log.append(80, 'x');
   log.wait_until_durable();
-  log.stream.need_format(kSecondFormat);
+  log.stream.end_file();
   for (int i = 0; i < 2; i++) {
     log.append(80, 'y');
     log.wait_until_durable();
@@ -211,8 +210,8 @@ TEST_CASE("log writer: files have format 1 until a record needs another") {
   REQUIRE(reader.ok());
   const std::vector<StoredFile>& files = (*reader)->files();
   REQUIRE(files.size() == 2);
-  CHECK(files[0].header.format == kFirstFormat);
-  CHECK(files[1].header.format == kSecondFormat);
+  CHECK(files[0].header.format == kFormat);
+  CHECK(files[1].header.format == kFormat);
   std::string read = log.read();
   std::erase(read, '|');
   CHECK(read == log.written);
@@ -226,7 +225,7 @@ TEST_CASE("log writer: a frame lies in the file whose serial the stream has told
   for (int i = 0; i < 40; i++) {
     const std::string records(i % 10 == 0 ? 2'000'000 : 200 + 8 * i, static_cast<char>('0' + i));
     if (i == 15) log.stream.begin_file();
-    if (i == 25) log.stream.need_format(kSecondFormat);
+    if (i == 25) log.stream.end_file();
     log.stream.append(records, 0, 0, 0, &serials[records]);
     if (i % 7 == 0) log.wait_until_durable();
   }

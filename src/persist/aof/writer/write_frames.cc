@@ -131,8 +131,7 @@ void LogWriter::seal(const Chunk& chunk) {
   has_changes_ = false;
   for (size_t at = 0; at < chunk.size;) {
     char* const address = chunk.bytes + at;
-    LogStream::Frame frame;
-    memcpy(&frame, address, sizeof frame);
+    const auto frame = load_as<LogStream::Frame>(address);
     const FrameHeader header{.bytes = frame.bytes,
                              .records_sum = sum_of({address + sizeof frame, frame.bytes}),
                              .now_ms = frame.now_ms,
@@ -152,7 +151,8 @@ bool LogWriter::begin_provisional_file(uint32_t serial) {
   ASSERT(!sealed_);  // W1
   if (closed_.size() == kClosedFilesMax) return false;
   std::unique_ptr<StreamFile> made;
-  const int error = StreamFile::create_provisional(directory_->descriptor(), next_header(0), &made);
+  const int error = StreamFile::create(directory_->descriptor(), next_header(0),
+                                       StreamFile::Name::kProvisional, &made);
   if (error != 0) {
     write_error_ = {"create a file", error};
     return false;
@@ -172,7 +172,6 @@ FileHeader LogWriter::next_header(uint8_t flags) {
     header.flags = 0;
   }
   header.flags |= flags;
-  header.format = std::max(stream_.format(), header.marks != 0 ? kSecondFormat : header.format);
   header.salt = secure_random();
   header.hash_seed = hash_seed();
   header.made_ms = wall_clock_ms();

@@ -6,8 +6,9 @@
 #include <cctype>
 #include <optional>
 
+#include "base/format.h"
 #include "base/numbers.h"
-#include "store_program/hex.h"
+#include "base/text.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -23,19 +24,11 @@ AddressHalves split_address(Bytes text, char separator) {
           at == Bytes::npos ? std::nullopt : std::optional(text.substr(at + 1))};
 }
 
+// Refuses a zero byte, and a percent sign that begins no escape. Each escape saves two bytes.
 bool percent_decode(Bytes text, std::string& decoded) {
-  decoded.clear();
-  for (size_t at = 0; at < text.size(); at++) {
-    if (text[at] != '%') {
-      decoded += text[at];
-      continue;
-    }
-    const std::string byte = from_hex(text.substr(at + 1, 2)).value_or("");
-    if (byte.empty()) return false;
-    decoded += byte;
-    at += 2;
-  }
-  return decoded.find('\0') == Bytes::npos;
+  decoded = percent_decoded(text);
+  const auto signs = static_cast<size_t>(std::ranges::count(text, '%'));
+  return decoded.size() + 2 * signs == text.size() && decoded.find('\0') == Bytes::npos;
 }
 
 // libmariadb would read a name with a comma as a list.
@@ -72,7 +65,7 @@ Status add_mysql_hosts(Bytes hosts, MysqlAddress& address) {
     const std::optional<MysqlAddress::Host> host = parse_mysql_host(list.before);
     if (!host) return Error{"in the address, a host must be like db, db:3306 or [::1]:3306"};
     if (address.hosts.size() == MysqlAddress::kHostsMax)
-      return Error{"the address has more than " + to_text(MysqlAddress::kHostsMax) + " hosts"};
+      return Error{formatted("the address has more than {} hosts", MysqlAddress::kHostsMax)};
     address.hosts.push_back(*host);
   }
   return Ok{};
@@ -94,8 +87,8 @@ Status add_mysql_option(Bytes option, MysqlAddress& address) {
   constexpr size_t kPathBytesMax = sizeof(sockaddr_un::sun_path) - 1;
   if (!percent_decode(*path, address.socket) || !address.socket.starts_with('/') ||
       address.socket.size() > kPathBytesMax) {
-    return Error{"in the address, socket must be an absolute path of at most " +
-                 to_text(kPathBytesMax) + " bytes"};
+    return Error{formatted("in the address, socket must be an absolute path of at most {} bytes",
+                           kPathBytesMax)};
   }
   return Ok{};
 }

@@ -1,20 +1,17 @@
 #include "store_program/sql/mysql/calendar.h"
 
+#include <ctime>
+
 #include "base/bytes.h"
+#include "base/calendar.h"
 
 namespace cobnut::store_program {
-
-std::string calendar_text(time_t seconds, const char* format) {
-  tm parts{};
-  char text[32];
-  return {text, strftime(text, sizeof(text), format, gmtime_r(&seconds, &parts))};
-}
 
 std::optional<int64_t> calendar_seconds(const std::string& text) {
   tm parts{};
   if (!strptime(text.c_str(), "%Y-%m-%d %H:%M:%S", &parts)) return std::nullopt;
   const time_t seconds = timegm(&parts);
-  const std::string whole = calendar_text(seconds);
+  const std::string whole = format_utc(seconds);
   if (whole.size() != kWholeSecondsBytes || !text.starts_with(whole)) return std::nullopt;
   const Bytes rest = Bytes(text).substr(kWholeSecondsBytes);
   if (!rest.empty() && (rest[0] != '.' || rest.find_first_not_of("0123456789", 1) != Bytes::npos))

@@ -2,15 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <ctime>
 #include <optional>
 #include <string>
 
 namespace cobnut::store_program {
 
 constexpr size_t kWholeSecondsBytes = sizeof("2030-01-31 12:00:00") - 1;
-
-std::string calendar_text(time_t seconds, const char* format = "%F %T");
 
 // The whole seconds of a time in the server's own spelling. nullopt: the text is anything else.
 std::optional<int64_t> calendar_seconds(const std::string& text);

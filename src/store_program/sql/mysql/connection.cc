@@ -15,6 +15,7 @@
 #include <cstdlib>
 
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "store_program/serving.h"
 #include "store_program/sql/mysql/values.h"
@@ -104,8 +105,7 @@ Failure MysqlConnection::note_error(MYSQL_STMT* statement) {
   if (error_.number == ER_LOCK_WAIT_TIMEOUT && table_wait_ms_ > 0)
     failure.extent = Failure::kRequest;
   if (!is_overdue_) return failure;
-  return unavailable("the database has not answered within " + to_text(settings_.timeout_ms) +
-                     " ms");
+  return unavailable(formatted("the database has not answered within {} ms", settings_.timeout_ms));
 }
 
 // ---- The session
@@ -139,7 +139,7 @@ MaybeFailure MysqlConnection::connect(size_t first, HostRole least) {
     if (!of_host) return {};
     close();
     if (!host.name.empty())
-      of_host->text = host.name + ", port " + to_text(host.port) + ": " + of_host->text;
+      of_host->text = formatted("{}, port {}: {}", host.name, host.port, of_host->text);
     if (!failure || failure->cause == Failure::kUnavailable) failure = of_host;
   }
   return failure;
@@ -235,10 +235,10 @@ MaybeFailure MysqlConnection::limit_statements(int table_wait_ms) {
   const int wait_seconds = ((table_wait_ms > 0 ? table_wait_ms : ms) + 999) / 1000;
   const std::string limits =
       mariadb_connection(get())
-          ? "max_statement_time = " + to_text(ms) +
-                " / 1000, idle_transaction_timeout = " + to_text(ms / 1000 + 2)
+          ? formatted("max_statement_time = {} / 1000, idle_transaction_timeout = {}", ms,
+                      ms / 1000 + 2)
           : "max_execution_time = " + to_text(ms);
-  if (auto failure = query("SET " + limits + ", lock_wait_timeout = " + to_text(wait_seconds)))
+  if (auto failure = query(formatted("SET {}, lock_wait_timeout = {}", limits, wait_seconds)))
     return as_store_wide(*failure);
   statement_limit_ms_ = ms;
   table_wait_ms_ = table_wait_ms;
@@ -330,8 +330,8 @@ MaybeFailure MysqlConnection::execute(const std::string& sql, const Parameters& 
     bytes += binds[i].buffer_length + kParameterOverheadBytes;
   }
   if (bytes > packet_bytes_max_) {  // the server would end the session
-    return refused("the values exceed the database's max_allowed_packet of " +
-                   to_text(packet_bytes_max_) + " bytes");
+    return refused(formatted("the values exceed the database's max_allowed_packet of {} bytes",
+                             packet_bytes_max_));
   }
   if (mysql_stmt_bind_param(handle, binds.data()) || !send_empty_texts(handle, binds) ||
       await(mysql_stmt_execute_start, mysql_stmt_execute_cont, handle) != 0) {

@@ -9,7 +9,9 @@
 #include <optional>
 #include <vector>
 
+#include "base/calendar.h"
 #include "base/clock.h"
+#include "base/format.h"
 #include "base/numbers.h"
 #include "store_program/sql/mysql/calendar.h"
 #include "store_program/sql/mysql/connection.h"
@@ -87,11 +89,11 @@ MaybeFailure MysqlEnvironment::switch_for(MysqlConnection& connection, const Set
   if (needs_fixed_offset) {
     int64_t present_s = 0;
     if (auto failure = find_offset(connection, wall_clock_ms() / 1000, present_s)) return failure;
-    zone = calendar_text(std::abs(present_s), present_s < 0 ? "'-%H:%M'" : "'+%H:%M'");
+    zone = format_utc(std::abs(present_s), present_s < 0 ? "'-%H:%M'" : "'+%H:%M'");
     for (Instant& instant : instants) instant.offset_s = present_s;
   }
   for (const auto& [text, unix_s, offset_s] : instants)
-    text->replace(0, kWholeSecondsBytes, calendar_text(unix_s + offset_s));
+    text->replace(0, kWholeSecondsBytes, format_utc(unix_s + offset_s));
   return change_to(connection, zone, sql.is_own);
 }
 
@@ -147,8 +149,7 @@ MaybeFailure MysqlEnvironment::find_offset(MysqlConnection& connection, int64_t 
 MaybeFailure MysqlEnvironment::ask_offset(MysqlConnection& connection, int64_t unix_s) {
   if (offsets_s_.contains(unix_s)) return {};
   const auto offset_at = [](int64_t at_s) {
-    return "TIMESTAMPDIFF(SECOND, '1970-01-01', FROM_UNIXTIME(" + to_text(at_s) + ")) - " +
-           to_text(at_s);
+    return formatted("TIMESTAMPDIFF(SECOND, '1970-01-01', FROM_UNIXTIME({})) - {}", at_s, at_s);
   };
   if (auto failure = change_to(connection, server_zone_, has_own_mode_)) return failure;
   if (auto failure = connection.query("SELECT COALESCE(" + offset_at(unix_s) + ", " +

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <initializer_list>
 
-#include "base/numbers.h"
+#include "base/format.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -65,7 +65,7 @@ Failure::Cause cause_of_mysql_error(const MysqlError& error) {
 
 Failure MysqlError::failure() const {
   return {.cause = cause_of_mysql_error(*this),
-          .text = message + " (error " + to_text(number) + ")",
+          .text = formatted("{} (error {})", message, number),
           .is_violation = sqlstate.starts_with("23"),
           .may_be_content = sqlstate == "21000" || sqlstate.starts_with("45")};
 }

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
-#include "base/numbers.h"
+#include "base/format.h"
 
 namespace cobnut::store_program {
 namespace {
@@ -21,7 +21,7 @@ constexpr char kJoinedMark[] = "'cobnut-joined'";
 
 // MySQL allows 64 characters.
 std::string lock_literal(Bytes text, const char* role) {
-  return "'cobnut-" + std::to_string(lock_of(text)) + "-" + role + "'";
+  return formatted("'cobnut-{}-{}'", lock_of(text), role);
 }
 
 std::string take_mark_sql(const std::string& mark) {

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "base/format.h"
 #include "base/text.h"
 #include "store_program/sql/database.h"
 #include "store_program/sql/mysql/connection.h"
@@ -289,8 +290,8 @@ class Mysql final : public Database {
         std::min(sql.text.find_first_not_of(" \t\r\n"), sql.text.size()), 6));
     if (verb != "INSERT" && verb != "UPDATE" && verb != "DELETE") return "";
     const int ms = timeouts.statement_ms > 0 ? timeouts.statement_ms : settings_.timeout_ms;
-    return "SET STATEMENT max_statement_time = " + to_text(ms) + "e-3" +
-           (is_hasty ? ", innodb_lock_wait_timeout = 0" : "") + " FOR ";
+    return formatted("SET STATEMENT max_statement_time = {}e-3{} FOR ", ms,
+                     is_hasty ? ", innodb_lock_wait_timeout = 0" : "");
   }
 
   // Keys are sent in lists of a few sizes, so that few statements are prepared. The last key fills

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/assert.h"
+#include "base/calendar.h"
 #include "store_program/hex.h"
 #include "store_program/sql/dialect.h"
 #include "store_program/sql/mysql/address.h"
@@ -45,7 +46,7 @@ void check_placeholders(const std::string& text) {
 
 void check_time(const std::string& text) {
   const std::optional<int64_t> seconds = calendar_seconds(text);
-  ASSERT(!seconds || calendar_text(*seconds) == text.substr(0, kWholeSecondsBytes));
+  ASSERT(!seconds || format_utc(*seconds) == text.substr(0, kWholeSecondsBytes));
 }
 
 }  // namespace

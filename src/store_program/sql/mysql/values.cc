@@ -3,7 +3,6 @@
 #include "store_program/sql/mysql/values.h"
 
 #include <charconv>
-#include <cstring>
 
 #include "base/numbers.h"
 
@@ -55,13 +54,6 @@ struct FetchedCell {
   alignas(uint64_t) char bytes[64];
   unsigned long length;
   my_bool is_null;
-
-  template <typename Number>
-  Number as() const {
-    Number number;
-    memcpy(&number, bytes, sizeof(number));
-    return number;
-  }
 };
 
 // The library would print a FLOAT with six digits, and fill a ZEROFILL key with zeros.
@@ -71,12 +63,13 @@ enum_field_types fetched_type(enum_field_types type) {
 }
 
 std::string text_of_number(const MYSQL_BIND& bind, const FetchedCell& cell) {
-  if (bind.buffer_type == MYSQL_TYPE_DOUBLE) return format_double(cell.as<double>());
+  if (bind.buffer_type == MYSQL_TYPE_DOUBLE) return format_double(load_as<double>(cell.bytes));
   if (bind.buffer_type == MYSQL_TYPE_LONGLONG) {
-    return bind.is_unsigned ? std::to_string(cell.as<uint64_t>()) : to_text(cell.as<int64_t>());
+    return bind.is_unsigned ? std::to_string(load_as<uint64_t>(cell.bytes))
+                            : to_text(load_as<int64_t>(cell.bytes));
   }
   char text[kDoubleTextMax];
-  return {text, std::to_chars(text, std::end(text), cell.as<float>()).ptr};
+  return {text, std::to_chars(text, std::end(text), load_as<float>(cell.bytes)).ptr};
 }
 
 Column column_without_value_type(const MYSQL_FIELD& field) {

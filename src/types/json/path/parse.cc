@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/format.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "types/json/pack.h"
@@ -110,8 +111,8 @@ class PathParser {
     return taken;
   }
   void refuse(const std::string& why) {
-    work_.fail("ERR Error occurred on position " + std::to_string(text_.size() - rest_.size() + 1) +
-               " of the path, " + why);
+    work_.fail(formatted("ERR Error occurred on position {} of the path, {}",
+                         text_.size() - rest_.size() + 1, why));
     rest_ = text_.substr(text_.size());
   }
   void expect_one_of(Bytes wanted) {
@@ -324,7 +325,7 @@ class PathParser {
 Path parse_path(Bytes text, Work& work, Dialect dialect) {
   if (text == "$" || text == ".") return {.is_legacy = text == "."};
   if (text.size() > kPathBytesMax)
-    work.fail("ERR the path is longer than " + std::to_string(kPathBytesMax) + " bytes");
+    work.fail(formatted("ERR the path is longer than {} bytes", kPathBytesMax));
   return work.spend(text.size()) ? PathParser(text, work, dialect).path() : Path{};
 }
 

@@ -4,6 +4,8 @@
 
 #include <string>
 
+#include "base/format.h"
+
 namespace cobnut::json {
 namespace {
 
@@ -13,8 +15,8 @@ constexpr size_t kPatternBytesMax = 4096;
 constexpr size_t kStepsToCompile = 8, kSquaredRepeatsPerStep = 128;
 
 void refuse_large_pattern(Work& work) {
-  work.fail("ERR a pattern of the path takes more than " + std::to_string(kPatternProgramBytesMax) +
-            " bytes");
+  work.fail(
+      formatted("ERR a pattern of the path takes more than {} bytes", kPatternProgramBytesMax));
 }
 
 }  // namespace
@@ -57,8 +59,8 @@ const Patterns::Compiled& Patterns::compiled_for(FilterExpression::Kind how, Byt
 
 bool Patterns::matches(FilterExpression::Kind how, Bytes pattern, Bytes text) {
   if (pattern.size() > kPatternBytesMax)
-    return work_.fail("ERR a pattern of the path is longer than " +
-                      std::to_string(kPatternBytesMax) + " bytes");
+    return work_.fail(
+        formatted("ERR a pattern of the path is longer than {} bytes", kPatternBytesMax));
   if (!work_.spend(1)) return false;
   const Compiled& compiled = compiled_for(how, pattern, text);
   if (!work_.spend(compiled.cost.steps_for(text.size())) || compiled.program == nullptr)

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <mutex>
 
+#include "base/format.h"
 #include "base/text.h"
 
 namespace cobnut::json {
@@ -40,9 +40,7 @@ ZoneRanges spell_zone(uint32_t begin, uint32_t end) {
     const std::array<bool, 3> now = perl_classes_of(code);
     for (size_t i = 0; i < now.size(); i++) {
       if (now[i] == before[i] && code < end) continue;
-      char range[32];
-      snprintf(range, sizeof range, R"(\x{%x}-\x{%x})", firsts[i], code - 1);
-      ranges[2 * i + !before[i]] += range;
+      ranges[2 * i + !before[i]] += formatted(R"(\x{{{:x}}}-\x{{{:x}}})", firsts[i], code - 1);
       firsts[i] = code;
     }
     before = now;

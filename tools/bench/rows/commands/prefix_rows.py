@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from ...clients import load
 from ...compare.run import Run, say
-from ...cores_model import CORES
 from ...kinds import Kind, Metered, key
 from ...report.figures import Figure, Result, Table, at_most
+from ..hosts.setting import CORES
 
 WANTED = 100
 PATTERN = key(0)[:-2] + b"*"  # matches the first WANTED keys

@@ -15,6 +15,5 @@ ROWS: dict[str, Callable[[Setting], Result]] = {
     "hosts_asking": thread_rows.asking,
     "hosts_cache_small": thread_rows.small_cache,
     "hosts_cache_large": thread_rows.large_cache,
-    "hosts_model": core_rows.model,
     "hosts_threads": core_rows.second_thread,
 }

@@ -5,6 +5,8 @@ from typing import NamedTuple
 
 from ...compare.run import Run
 
+CORES = (16, 64)  # of the hosts whose default shards the rows measure
+
 
 class Setting(NamedTuple):
     run: Run

@@ -12,12 +12,11 @@ from ...clients.log_writes import LOG, ON_REQUEST
 from ...compare import commands, footprint
 from ...compare.commands import GET, SET, VALUE, Command
 from ...compare.run import VALUE_BYTES, Run, say
-from ...cores_model import CORES
 from ...kinds import Kind, key
 from ...report.figures import LEAST, Figure, Limits, Result, Table
 from .. import log_disk, maps, memory, replicas
 from ..stores import sqlite_flags
-from .setting import Setting, median_ratio
+from .setting import CORES, Setting, median_ratio
 
 FEW_SHARDS = 8
 # The must and the aim against FEW_SHARDS: with the default of so many cores, and with so many shards.

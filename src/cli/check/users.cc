@@ -1,0 +1,115 @@
+#include "cli/check/users.h"
+
+#include <algorithm>
+#include <map>
+
+#include "acl/user_list.h"
+#include "config/redis_conf.h"
+#include "server_state/user_sources.h"
+
+namespace cobnut::cli::check {
+namespace {
+
+constexpr char kLockedDefault[] = "user default on resetpass ~* &* +@all";
+constexpr char kPasswordAdvice[] = "# Append >PASSWORD to a user's line, or it cannot log in.";
+
+std::string conf_line(const acl::User& user) {
+  std::string line = "user " + conf_word(user.name());
+  const std::string rules = user.text();
+  for (const Bytes rule : acl::rule_words(rules)) line += " " + conf_word(rule);
+  return line;
+}
+
+// A line is "user NAME RULES...". A user with a rule that Cobnut refuses is off, since it might
+// get more permissions without that rule.
+void add_user(Bytes line, const acl::RuleContext& context, acl::UserList& users, Section& section) {
+  const std::vector<Bytes> words = acl::rule_words(line);
+  if (words.size() < 2) return;
+  std::vector<Bytes> rules(words.begin() + 2, words.end());
+  std::erase_if(rules, [](Bytes rule) { return rule.starts_with('#') || rule.starts_with('>'); });
+  const Status added = acl::change_user(users, words[1], rules, context, /*shows_secrets=*/false);
+  if (added.ok()) return;
+  section.obstacle("Cobnut refuses the user " + std::string(words[1]) + ": " + added.error());
+  static_cast<void>(acl::change_user(users, words[1], {}, context));
+}
+
+// A user who may not run one of Redis's commands in a row must not get Cobnut's.
+struct Counterparts {
+  Bytes of_redis, of_cobnut;
+};
+constexpr Counterparts kCounterparts[] = {
+    {"flushall flushdb", "map.clear"},
+    {"flushall flushdb config|set", "map.set map.del map.load map.store archive|as archive|prune"},
+    {"config|set acl|setuser acl|load", "config|reload config|forget"},
+    {"config|get acl|list", "config|export config|origins"},
+    {"save bgsave", "backup"},
+    {"cluster|forget cluster|reset", "cluster|leave"}};
+
+// Returns rules such as " -map.clear -backup".
+std::string missing_denials(const acl::Selector& selector, const acl::Catalog& catalog) {
+  const auto is_allowed = [&](Bytes name) {
+    return selector.allows_command(catalog.commands.at(std::string(name)).number);
+  };
+  std::string rules;
+  for (const Counterparts& row : kCounterparts) {
+    if (std::ranges::all_of(acl::rule_words(row.of_redis), is_allowed)) continue;
+    for (const Bytes name : acl::rule_words(row.of_cobnut)) {
+      if (is_allowed(name)) rules.append(" -").append(name);
+    }
+  }
+  return rules;
+}
+
+// A user such as "+@all -flushall" gains Cobnut's own commands, and some of them do what its rules
+// deny. This adds the rules that are missing, and a note. No user loses a command that Redis has.
+void extend_deny_lists(acl::UserList& users, const acl::Catalog& catalog, Section& section) {
+  std::map<std::string, std::vector<std::string>> by_denials;
+  for (const auto& [name, user] : acl::UserList(users)) {
+    const std::string own = missing_denials(user->root(), catalog);
+    if (!own.empty()) by_denials[own].push_back(name);
+    std::string rules = own + " clearselectors";
+    for (const acl::Selector& selector : user->selectors()) {
+      const std::string denials = missing_denials(selector, catalog);
+      if (!denials.empty()) by_denials[denials].push_back("a selector of " + name);
+      rules += " (" + selector.text() + denials + ")";
+    }
+    const Status changed = acl::change_user(users, name, acl::rule_words(rules), {catalog});
+    if (!changed.ok()) section.obstacle("Cobnut refuses the user " + name + ": " + changed.error());
+  }
+  for (const auto& [denials, names] : by_denials) {
+    section.note("Cobnut's own commands would get around the rules of " + listed(names) +
+                 ". The printed file appends these, and so should yours:" + denials);
+  }
+}
+
+}  // namespace
+
+std::vector<std::string> translate_users(const Node& source, const Answer& acl_list,
+                                         const CommandTable& commands, Section& section) {
+  if (acl_list.is_error()) section.refused("Users", "ACL LIST", acl_list);
+  const acl::Catalog catalog = catalog_of(commands);
+  acl::UserList users;
+  for (const Answer& line : acl_list.elements) add_user(line.text, {catalog}, users, section);
+  for (const std::string& warning : warnings_about_rules(users, catalog))
+    section.note(warning + ".");
+  if (source.info("cobnut_version").empty()) extend_deny_lists(users, catalog, section);
+
+  std::vector<std::string> lines, locked;
+  if (!users.contains(acl::kDefaultUser)) {
+    lines.emplace_back(kLockedDefault);
+    locked.emplace_back(acl::kDefaultUser);
+  }
+  for (const auto& [name, user] : users) {
+    const bool is_open = user->is_on() && !user->needs_password() && user->may_do_everything();
+    if (name == acl::kDefaultUser && is_open) continue;  // It is so without a line.
+    lines.push_back(conf_line(*user));
+    if (user->is_on() && user->needs_password()) locked.push_back(name);
+  }
+  if (locked.empty()) return lines;
+  section.note("The file has no passwords, so add them for " + listed(locked) +
+               ". Until then, these users cannot log in.");
+  lines.insert(lines.begin(), kPasswordAdvice);
+  return lines;
+}
+
+}  // namespace cobnut::cli::check
