@@ -22,7 +22,8 @@ def installed_mypy() -> str:
     """The first call installs it from PyPI."""
     folder = os.path.join(files.CACHE, f"{MYPY.replace('==', '-')}-python{sysconfig.get_python_version()}")
     program = os.path.join(folder, "bin", "mypy")
-    if not os.path.exists(program):
+    # The environment links to the Python that made it, which may have been removed since.
+    if not (os.path.exists(program) and os.path.exists(os.path.join(folder, "bin", "python"))):
         venv.create(folder, clear=True, symlinks=True, with_pip=True)
         subprocess.run([os.path.join(folder, "bin", "pip"), "install", "--quiet", MYPY], check=True)
     return program
