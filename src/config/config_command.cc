@@ -9,6 +9,7 @@
 
 #include "base/files.h"
 #include "base/text.h"
+#include "config/implied.h"
 #include "config/map_fields.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
@@ -97,6 +98,7 @@ Status config_set(Options& options, std::span<const ConfigPair> pairs, bool may_
     if (!refused.empty()) return config_set_failed(change.name, refused);
     if (std::ranges::count(tls_rows(), change.name, &Option::name) > 0) changed.tls_version++;
   }
+  follow_implied(options, changed);
   if (const Status fit = check_maps(changed); !fit.ok())
     return config_set_failed(change_against_maps(options, changes), fit.error());
   options = std::move(changed);

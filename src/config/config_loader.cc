@@ -7,6 +7,7 @@
 #include "config/archive_checks.h"
 #include "config/durations.h"
 #include "config/failover_options.h"
+#include "config/implied.h"
 #include "config/map_fields.h"
 #include "config/option_checks.h"
 #include "config/redis_conf.h"
@@ -21,8 +22,6 @@ namespace {
 constexpr size_t kProblemsShown = 100;    // a file that is no configuration has one in each line
 constexpr size_t kProblemShownMax = 600;  // bytes
 constexpr size_t kMapNameShownMax = 100;  // bytes
-
-constexpr char kRedisSave[] = "3600 1 300 100 60 10000";
 
 constexpr Directive kDirectives[] = {
     {.name = "list-max-ziplist-entries",
@@ -105,7 +104,7 @@ void ConfigLoader::set(const Option& option, Bytes text, Setting written) {
   }
   const std::string trap = trap_in(text);
   if (!trap.empty()) notes.push_back(written.message(trap));
-  if (!names(option)) order_.push_back(&option);
+  if (!std::ranges::contains(order_, &option)) order_.push_back(&option);
   places[name_of(option)] = written.place;
   // Each line that says something else than the default is told, not only the last.
   if (option_is_default(options, option))
@@ -164,28 +163,11 @@ void ConfigLoader::refuse(Bytes name, Bytes why) {
   problems.push_back((sources.empty() ? unknown : sources.back().written).message(why));
 }
 
-bool ConfigLoader::names(const Option& option) const {
-  return std::ranges::find(order_, &option) != order_.end();
-}
-
-void ConfigLoader::add_redis_save() {
-  if (syntax != Setting::Syntax::kRedisConf || names(*find_option("save"))) return;
-  if (doubts.has_option({"save"})) return;
-  options.save = kRedisSave;
-  notes.push_back(std::string("there is no save line, so Redis's save points apply: ") +
-                  kRedisSave + "; write save \"\" to have none");
-}
-
-void ConfigLoader::add_group_defaults() {
-  if (!names(*find_option("cluster-node-timeout")))
-    options.cluster_node_timeout = kGroupNodeTimeoutMs;
-}
-
 Options ConfigLoader::options_with_defaults() const {
-  ConfigLoader copy = *this;
-  copy.add_redis_save();
-  if (options.has_failover_group()) copy.add_group_defaults();
-  return std::move(copy.options);
+  Options all = options;
+  all.found.has_redis_conf |= syntax == Setting::Syntax::kRedisConf;
+  imply_options(all);
+  return all;
 }
 
 void ConfigLoader::finish() {
@@ -204,7 +186,7 @@ void ConfigLoader::finish() {
     problems.insert(problems.begin() + static_cast<ptrdiff_t>(refusals[i].first + i),
                     std::move(refusals[i].second));
   }
-  if (options.has_failover_group()) add_group_defaults();
+  options = options_with_defaults();
   check_combinations();
   refuse_unfit_maps();
   note_without_effect();
@@ -226,10 +208,6 @@ void ConfigLoader::check_combinations() {
   if (const Bytes name = backups_without_cluster(options);
       !name.empty() && !doubts.has_option({"cluster-enabled", "failover-peers"}))
     refuse(name, kBackupsNeedCluster);
-  if (options.keep_settings && options.has_failover_group() &&
-      options.cluster_secret_file.empty() && !doubts.has_option({"cluster-secret-file"}))
-    refuse("keep-settings",
-           "the members of a group share settings only with a cluster-secret-file");
   if (!options.aclfile.empty() && !users.empty()) {
     refuse("aclfile", "the configuration defines users too (" + users[0].written.where() +
                           "): keep them all in one place");
@@ -282,8 +260,7 @@ void ConfigLoader::note_without_effect() {
   }
   for (const auto& [reason, names] : groups)
     notes.push_back("no effect, because " + std::string(reason) + ": " + names);
-  if (*parse_duration_ms(options.warm_restart) > 0 &&
-      (options.appendonly || saves_dump(options_with_defaults()))) {
+  if (*parse_duration_ms(options.warm_restart) > 0 && (options.appendonly || saves_dump(options))) {
     notes.emplace_back(
         "warm-restart has no effect while a stop writes the AOF or dump.rdb, whose values also "
         "return after a crash: set appendonly no and save \"\"");

@@ -69,17 +69,10 @@ struct ConfigLoader {
   // Reports a value that only turns out to be wrong later, with the line that it comes from. It
   // does nothing if the option is in doubt.
   void refuse(Bytes name, Bytes why);
-  // Whether a file or a flag has set the option.
-  bool names(const Option& option) const;
-  // A redis.conf without a `save` line has Redis's save points: its writer relies on them.
-  // REQUIRES: all is read.
-  void add_redis_save();
-  // Sets the defaults that differ in a failover group. REQUIRES: all is read.
-  void add_group_defaults();
-  // Returns the options so far, with the defaults of the two functions above.
+  // Returns the options so far, with the values that they imply.
   Options options_with_defaults() const;
-  // What only the whole can tell: values that are refused, and those without effect. The problems
-  // stand in the order of reading.
+  // What only the whole can tell: implied values, values that are refused, and those without
+  // effect. The problems stand in the order of reading.
   void finish();
 
   std::string problem_text() const;                 // a line for each; printable

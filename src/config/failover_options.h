@@ -11,8 +11,6 @@
 
 namespace cobnut {
 
-constexpr int64_t kGroupNodeTimeoutMs = 3000;  // the default of cluster-node-timeout in a group
-
 // The number of backups in force. In a group, backup-count 0 means (members - 1) / 2.
 int64_t backup_count_of(const Options& options);
 

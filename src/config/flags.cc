@@ -334,7 +334,8 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   if (!sorted.file.empty() || sorted.from_stdin)
     loader.problems.push_back(mode + " takes flags, and no configuration file");
   // Nodes with a directory have the AOF.
-  loader.options.appendonly = std::ranges::count(sorted.flags, "dir", &Flag::name) > 0;
+  const bool has_dir = std::ranges::contains(sorted.flags, "dir", &Flag::name);
+  loader.set(*find_option("appendonly"), has_dir ? "yes" : "no", {});
   for (const Flag& flag : sorted.flags) read_trial_flag(flag, mode, line.trial, loader);
   if (is_group) plan_trial_group(line.trial, loader.options);
   if (line.trial.masters == 0) loader.problems.emplace_back("--replicas needs --try-cluster");
@@ -386,7 +387,6 @@ Result<CommandLine> read_configuration(CommandLine line, ArgvParser sorted, Rena
   if (sorted.from_stdin) read_config_stdin(line.launch.stdin_text, loader);
   for (const Flag& flag : sorted.flags)
     read_arguments(flag.name, flag.values, Setting::Syntax::kFlag, "", loader);
-  loader.add_redis_save();
   check_whole(loader, line.action);
   for (const std::string& note : loader.notes) line.notes.push_back(printable(note));
   if (!loader.problems.empty()) {

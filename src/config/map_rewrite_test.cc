@@ -15,7 +15,7 @@ namespace {
 Options options_of_file(const std::string& path, const std::string& text) {
   ConfigLoader loader;
   read_config_text(text, path, loader);
-  loader.add_redis_save();
+  loader.options = loader.options_with_defaults();
   REQUIRE_MESSAGE(loader.problems.empty(), loader.problem_text());
   return loader.options;
 }

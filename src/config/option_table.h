@@ -145,8 +145,9 @@ struct ValueError {
   std::string redis;     // Redis's words, for CONFIG SET
   std::string friendly;  // for files and flags: "must be a whole number from 0 to 65535"
 };
-// Reads a value as redis.conf writes it. A wrong one leaves `options` as it was. What the row
-// refuses is taken here: option_refused() tells once all values are known.
+// Reads a value as redis.conf writes it, and notes the option as written. A wrong one leaves
+// `options` as it was. What the row refuses is taken here: option_refused() tells once all values
+// are known.
 std::optional<ValueError> set_option_text(Options& options, const Option& option, Bytes text);
 
 // Why the value that `options` has cannot be served, or empty.

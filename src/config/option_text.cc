@@ -252,7 +252,9 @@ bool option_is_default(const Options& options, const Option& option) {
 }
 
 std::optional<ValueError> set_option_text(Options& options, const Option& option, Bytes text) {
-  return std::visit(Setter{options, option, text}, option.field);
+  std::optional<ValueError> wrong = std::visit(Setter{options, option, text}, option.field);
+  if (!wrong) options.written.insert(option.name);
+  return wrong;
 }
 
 Bytes option_refused(const Options& options, const Option& option) {

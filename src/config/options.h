@@ -5,9 +5,11 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/version.h"
 #include "config/map_definition.h"
 
@@ -309,6 +311,18 @@ struct Options {
   // default, by name.
   std::map<std::string, std::string, std::less<>> stored;
 
+  // The names of the options that a file, a flag, standard input, a kept change or CONFIG SET has
+  // given, even with their default value. The others may be implied (implied.h).
+  std::set<Bytes> written;
+  // What the start has found out. These are no options, but the rules of implied.cc read them.
+  struct Found {
+    bool has_redis_conf = false;     // The configuration has the syntax of redis.conf.
+    bool has_read_only_dir = false;  // The server cannot write to `dir`.
+    bool has_live_aof = false;       // The last run has ended with the AOF on.
+  } found;
+
+  // `name` is the option's name in its row, and no alias.
+  bool is_written(Bytes name) const { return written.contains(name); }
   bool has_failover_group() const { return !failover_peers.empty(); }
   bool has_bus() const { return cluster_enabled || has_failover_group(); }
 

@@ -18,6 +18,7 @@
 #include "base/text_file.h"
 #include "config/archive_checks.h"
 #include "config/config_file.h"
+#include "config/implied.h"
 #include "config/map_lines.h"
 #include "config/redis_conf.h"
 #include "config/toml.h"
@@ -38,14 +39,13 @@ ConfigLoader read_again(Bytes text, const ConfigSource& source) {
   ConfigLoader loader;
   loader.directory = source.directory;
   read_config_text(text, source.path, loader);
-  loader.add_redis_save();
   return loader;
 }
 
-// The same for a server with `options`, whose failover-peers the text may still lack.
+// The same with implied values, for a server with `options`. The text may still lack their causes.
 ConfigLoader read_again(Bytes text, const ConfigSource& source, const Options& options) {
   ConfigLoader loader = read_again(text, source);
-  if (options.has_failover_group()) loader.add_group_defaults();
+  imply_as_running(loader.options, options);
   return loader;
 }
 
@@ -100,7 +100,7 @@ void add_conf_lines(std::string& text, const ConfigLoader& before, const Options
   add_heading(text);
   for (const Option* option : missing) {
     // Save points add up, so those of an included file have to go first.
-    if (option->name == "save" && before.names(*option) && !options.save.empty())
+    if (option->name == "save" && before.options.is_written("save") && !options.save.empty())
       text += redis_conf_line(Options{}, *option) + "\n";
     text += redis_conf_line(options, *option) + "\n";
   }

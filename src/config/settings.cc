@@ -5,6 +5,7 @@
 
 #include "base/quoting.h"
 #include "base/text.h"
+#include "config/implied.h"
 #include "config/map_fields.h"
 #include "config/redis_conf.h"
 
@@ -88,8 +89,10 @@ Status set_value(Options& options, const SettingName& name, const SettingValue& 
   if (name.kind == SettingKind::kMap) return set_map_value(options, name.name, value);
   const Option* const option = name.option();
   if (option == nullptr || !value) return Error{"this version has no such option"};
-  const std::optional<ValueError> wrong = set_option_text(options, *option, *value);
-  return wrong ? Status(Error{wrong->friendly}) : Ok{};
+  const Options before = options;
+  if (const auto wrong = set_option_text(options, *option, *value)) return Error{wrong->friendly};
+  follow_implied(before, options);
+  return Ok{};
 }
 
 }  // namespace cobnut

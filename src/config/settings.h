@@ -44,7 +44,8 @@ SettingValue value_in(const SettingValues& values, const SettingName& name);
 SettingValues changes_between(const SettingValues& before, const SettingValues& after);
 
 SettingValues values_of(const Options& options);  // all options and maps
-// Changes an option or a map. It checks only the value itself, and no error shows that.
+// Changes an option, with those that it implies, or a map. It checks only the value itself, and no
+// error shows that.
 Status set_value(Options& options, const SettingName& name, const SettingValue& value);
 
 }  // namespace cobnut

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "base/text.h"
+#include "config/implied.h"
 #include "config/map_lines.h"
 #include "config/option_checks.h"
 #include "config/option_table.h"
@@ -215,7 +216,7 @@ std::string toml_value(const Options& options, const Option& option) {
 std::string rewritten_toml(Bytes text, const Options& options) {
   ConfigLoader loader;
   read_toml(text, "", loader);
-  if (options.has_failover_group()) loader.add_group_defaults();
+  imply_as_running(loader.options, options);
   const toml::parse_result parsed = toml::parse(text);
   ASSERT(loader.problems.empty() && parsed);
   Editor editor(text, parsed.table());

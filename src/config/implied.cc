@@ -1,0 +1,125 @@
+#include "config/implied.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/machine_memory.h"
+#include "config/durations.h"
+
+namespace cobnut {
+namespace {
+
+struct ImpliedRule {
+  Bytes option;
+  bool (*applies)(const Options&);
+  Bytes value;
+  Bytes reason;
+  std::string (*computed_value)(const Options&) = nullptr;  // If set, it replaces `value`.
+};
+
+bool rules_group(const Options& options) { return options.has_failover_group(); }
+
+bool rules_member_with_keys(const Options& options) {
+  return options.has_failover_group() && !options.failover_vote_only;
+}
+
+bool rules_only_copy(const Options& options) {
+  return options.maxmemory_policy == "noeviction" && !options.appendonly &&
+         parse_duration_ms(options.warm_restart).value_or(0) == 0 && !options.failover_vote_only &&
+         !options.found.has_read_only_dir;
+}
+
+bool rules_container(const Options&) {
+  static const bool has_limit = cgroup_memory_limit("") <= available_memory();
+  return has_limit;
+}
+
+constexpr Bytes kRedisSavePoints = "3600 1 300 100 60 10000";
+constexpr Bytes kBecauseOfGroup = "failover-peers is set";
+
+// The first rule of an option that applies counts. The rules of an option stand together, and below
+// those of the options that their conditions read.
+constexpr ImpliedRule kImpliedRules[] = {
+    {"appendonly", rules_member_with_keys, "yes", kBecauseOfGroup},
+    {"appendonly", [](const Options& o) { return o.found.has_live_aof; }, "yes",
+     "the last run has ended with the AOF on"},
+    {"keep-settings", rules_group, "yes", kBecauseOfGroup},
+    {"keep-settings", [](const Options& o) { return o.appendonly; }, "yes", "the AOF is on"},
+    {"save", [](const Options& o) { return o.found.has_redis_conf; }, kRedisSavePoints,
+     "Redis has these save points if its file has no save line"},
+    {"save", rules_only_copy, kRedisSavePoints, "no key is evicted, and the AOF is off"},
+    {"maxmemory", rules_group, "75%", kBecauseOfGroup},
+    {"maxmemory", rules_container, "75%", "the container or cgroup has a memory limit"},
+    {"maxmemory-clients", [](const Options& o) { return o.maxmemory != 0; }, "10%",
+     "there is a maxmemory"},
+    {"client-output-buffer-limit", rules_group, "normal 256mb 0 0", kBecauseOfGroup},
+    {"cluster-node-timeout", rules_group, "3000", kBecauseOfGroup},
+};
+
+// Each option that has a rule and is not written, in the order of the rules.
+std::vector<const Option*> options_left_to_rules(const Options& options) {
+  std::vector<const Option*> left;
+  for (const ImpliedRule& rule : kImpliedRules) {
+    const Option* const option = find_option(rule.option);
+    if (!options.is_written(rule.option) && !std::ranges::contains(left, option))
+      left.push_back(option);
+  }
+  return left;
+}
+
+std::optional<ImpliedOption> implied_by_rule(const Options& options, const Option& option) {
+  for (const ImpliedRule& rule : kImpliedRules) {
+    if (rule.option != option.name || !rule.applies(options)) continue;
+    return ImpliedOption{
+        &option,
+        rule.computed_value != nullptr ? rule.computed_value(options) : std::string(rule.value),
+        rule.reason};
+  }
+  return std::nullopt;
+}
+
+std::string text_if_unwritten(const Options& options, const Option& option) {
+  static const Options defaults;
+  const std::optional<ImpliedOption> implied = implied_by_rule(options, option);
+  return implied ? implied->value : option_text(defaults, option);
+}
+
+// A value that the option cannot have, such as a port above 65535, is not implied.
+void set_unwritten(Options& options, const Option& option, Bytes text) {
+  if (!set_option_text(options, option, text)) options.written.erase(option.name);
+}
+
+}  // namespace
+
+void imply_options(Options& options) {
+  for (const Option* option : options_left_to_rules(options))
+    set_unwritten(options, *option, text_if_unwritten(options, *option));
+}
+
+void follow_implied(const Options& before, Options& after) {
+  for (const Option* option : options_left_to_rules(after)) {
+    const std::string text = text_if_unwritten(after, *option);
+    if (option->is_settable() &&
+        (before.is_written(option->name) || text != text_if_unwritten(before, *option)))
+      set_unwritten(after, *option, text);
+  }
+}
+
+void imply_as_running(Options& file, const Options& running) {
+  for (const Option* option : options_left_to_rules(file)) {
+    set_unwritten(file, *option,
+                  running.is_written(option->name) ? text_if_unwritten(running, *option)
+                                                   : option_file_text(running, *option));
+  }
+}
+
+std::vector<ImpliedOption> implied_options(const Options& options) {
+  std::vector<ImpliedOption> all;
+  for (const Option* option : options_left_to_rules(options)) {
+    std::optional<ImpliedOption> implied = implied_by_rule(options, *option);
+    if (implied && !option_is_default(options, *option)) all.push_back(std::move(*implied));
+  }
+  return all;
+}
+
+}  // namespace cobnut

@@ -1,0 +1,34 @@
+// Options that follow from others: a failover group has the AOF, the AOF keeps the settings, and so
+// on. A rule counts only for an option that is not written, and puts its value into the option's
+// field. So all other code reads the field, and CONFIG GET shows it. Any thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "config/option_table.h"
+#include "config/options.h"
+
+namespace cobnut {
+
+// Gives each option that has a rule, and is not written, its implied value or its default. The
+// start may call it again after it has changed `options.found`.
+void imply_options(Options& options);
+
+// The same for a running server, whose options have changed from `before` to `after`. Options that
+// CONFIG SET cannot change stay as they are.
+void follow_implied(const Options& before, Options& after);
+
+// Gives `file` the implied values that it would have if it described the server with `running`. So
+// the two differ only where the file needs a line.
+void imply_as_running(Options& file, const Options& running);
+
+struct ImpliedOption {
+  const Option* option;
+  std::string value;  // as redis.conf writes it
+  Bytes reason;       // It follows the word "because".
+};
+std::vector<ImpliedOption> implied_options(const Options& options);
+
+}  // namespace cobnut
