@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import pathlib
 import shutil
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
@@ -16,7 +17,7 @@ from typing import Any
 from . import resp
 from .client import TIMEOUT_SECONDS, Client
 from .fixture import Fixture
-from .ports import HOST
+from .ports import BUS_PORT_ABOVE, HOST
 from .server import Server
 from .waiting import until
 
@@ -25,6 +26,7 @@ MASTER_NAME = "mymaster"  # the default of sentinel-master-name
 # restarts. With the second, the master may change at any time.
 PATIENT_MS, BRISK_MS = 600_000, 1000
 GLANCE_SECONDS = 2.0
+CLUSTER_SECRET = "0123456789abcdef0123456789abcdef"
 # A command that gets one of these errors has not run, and may succeed later or elsewhere.
 REFUSALS = ("MASTERDOWN", "READONLY", "LOADING", "REDIRECT", "NOREPLICAS", "TRYAGAIN", "CLUSTERDOWN")
 
@@ -34,19 +36,20 @@ def fields_of(info: bytes) -> dict[str, str]:
 
 
 class Member(Server):
-    """It uses four ports in a row: `port`, `bus_port`, `master_port` and `sentinel_port`."""
+    """It has four ports in a row. So the port above `port`, which a group implies as master-port, is always its own."""
 
     host = HOST
     password = ""
     is_paused = False
+    has_three_lines = False  # It chooses its addresses and ports by itself, and opens no sentinel-port.
 
     @property
     def bus_port(self) -> int:
-        return self.port + 1
+        return self.port + (BUS_PORT_ABOVE if self.has_three_lines else 1)
 
     @property
     def master_port(self) -> int:
-        return self.port + 2
+        return self.port + (1 if self.has_three_lines else 2)
 
     @property
     def sentinel_port(self) -> int:
@@ -59,7 +62,7 @@ class Member(Server):
     @property
     def entry(self) -> str:
         """Its entry of failover-peers."""
-        return f"{self.address}@{self.bus_port}"
+        return self.address if self.has_three_lines else f"{self.address}@{self.bus_port}"
 
     def has_address(self, address: str) -> bool:
         """Only the port counts, so that an entry may spell the host in any way."""
@@ -83,6 +86,14 @@ class Member(Server):
         self.set_flag(option, value)
 
     # -- the process
+
+    def words(self) -> list[str]:
+        """With the three lines, --port only tells apart the members that share an address."""
+        words = super().words()
+        if self.has_three_lines:
+            for flag in ["--bind", "--port"] if self.host != HOST else ["--bind"]:
+                del words[words.index(flag):words.index(flag) + 2]
+        return words
 
     def start(self) -> None:
         self.is_paused = False
@@ -210,6 +221,37 @@ class Group(Fixture):
         self.timeout_ms = timeout_ms or self.timeout_ms
         self.list_peers([self.create((own_flags or {}).get(number, ())) for number in range(count)])
         return list(self.members)
+
+    def form_from_three_lines(self, count: int = 3, flags: Sequence[object] = (), *, password: str = "hazel",
+                              timeout_ms: int = 0) -> list[Member]:
+        """Like `form`, with the three lines of the manual in one file for all, and without `self.flags`."""
+        members = self.prepare_three_lines(count, flags, password=password, timeout_ms=timeout_ms)
+        for member in members:
+            member.start()
+        self.await_whole()
+        return members
+
+    def prepare_three_lines(self, count: int = 3, flags: Sequence[object] = (), *, password: str = "hazel",
+                            timeout_ms: int = 0) -> list[Member]:
+        """Starts nothing. Without `timeout_ms`, the members have a group's own node timeout."""
+        self.password = password
+        self.members = [self.create() for _ in range(count)]
+        timeout = ["--cluster-node-timeout", timeout_ms] if timeout_ms else []
+        for member in self.members:
+            member.has_three_lines = True
+            member.flags = [str(word) for word in ("--threads", 2, *timeout, *flags)]
+        self.write_three_lines(member.entry for member in self.members)
+        return list(self.members)
+
+    def write_three_lines(self, entries: Iterable[str]) -> None:
+        """The file holds from the next start of each member."""
+        secret, file = pathlib.Path(self.folder, "group.secret"), pathlib.Path(self.folder, "group.conf")
+        secret.touch(0o600)
+        secret.write_text(f"{CLUSTER_SECRET}\n", encoding="ascii")
+        file.write_text(f'failover-peers "{" ".join(entries)}"\ncluster-secret-file {secret}\n'
+                        f'requirepass "{self.password}"\n', encoding="ascii")
+        for member in self.members:
+            member.file = str(file)
 
     def create(self, flags: Sequence[object] = ()) -> Member:
         """A server that is not started, and has no failover-peers yet."""
