@@ -1,5 +1,5 @@
 # One server of Cobnut with a volume, for Kubernetes without Helm. docs/operating/kubernetes.md says how to use it.
-# `make docs` generates this file from conf/chart: edit a copy. Sum of both: 43d5faa421b2f6f5
+# `make docs` generates this file from conf/chart: edit a copy. Sum of both: e5ef548496e170b3
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -10,9 +10,6 @@ metadata:
     "app.kubernetes.io/name": "cobnut"
 data:
   cobnut.toml: |
-    [memory]
-    maxmemory = "75%"
-    maxmemory-policy = "noeviction"
     [monitoring]
     http-bind = ["*","-::*"]
     http-port = 9121
@@ -91,7 +88,7 @@ spec:
         "app.kubernetes.io/instance": "cobnut"
         "app.kubernetes.io/name": "cobnut"
       annotations:
-        "checksum/config": "1f3ae805746475c670a54cf54646d16c8468d8c44ec4e325309c8e9189b01288"
+        "checksum/config": "f0188cc1146987f4852a61ce69ad0598fb2c168dc68c7005c9c96532844c2ce0"
         "prometheus.io/path": "/metrics"
         "prometheus.io/port": "9121"
         "prometheus.io/scrape": "true"

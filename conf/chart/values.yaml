@@ -18,11 +18,9 @@ cpu: 1
 memory: 1Gi
 requests: {}  # cpu and memory, if they shall be below the limits
 
-# Options of the server, by the tables of conf/reference.toml.
-config:
-  memory:
-    maxmemory: 75%  # of `memory`
-    maxmemory-policy: noeviction  # allkeys-lru makes a cache
+# Options of the server, by the tables of conf/reference.toml. Keys may take 75 % of `memory`, and none is evicted.
+config: {}
+  # memory: {maxmemory-policy: allkeys-lru}  # a cache
   # map:
   #   "page:*": {max-size: 40%, eviction: lru, ttl: 5m}
 checkConfig: true  # a Job runs `cobnut --check-config` before each installation, upgrade and rollback
@@ -33,9 +31,9 @@ persistence:
   size: 8Gi
   storageClass: ""  # empty: the default class
 
-# What CONFIG SET, ACL SETUSER and MAP.SET change outlives a pod, and reaches all members of a failover group.
+# With a volume, what CONFIG SET, ACL SETUSER and MAP.SET change outlives a pod. It reaches all members of a failover group.
 settings: {}
-  # keep: false  # A failover group needs failover.secret for it. The other modes need persistence.enabled.
+  # keep: true  # false: a new pod forgets such changes
 
 # The masters send their AOF to a bucket. Further options, such as archive-endpoint, go into config.persistence.
 archive: {}
@@ -53,7 +51,7 @@ tier:
   # size: ""  # at least 3Gi, of which the server takes 90 %; empty: no tier
   storageClass: ""  # a class of local SSDs; empty: an emptyDir on the machine's own disk
 
-# You create the Secrets. So no password stands in the values, which Helm keeps with each release.
+# You create these Secrets. So no password stands in the values, which Helm keeps with each release.
 password:
   enabled: true  # false lets in everybody who reaches a pod
   secret: cobnut-password
@@ -76,7 +74,7 @@ standby:
 failover:
   enabled: false
   members: 3  # 3 to 7 pods, each with all keys
-  # secret: ""  # the members log in to each other with its key `secret`; empty: with the password
+  # secret: ""  # the members log in to each other with its key `secret`; empty: the chart creates one
   sentinelPassword: true  # Sentinel's port asks for the password too; false lets in everybody who reaches it
   antiAffinity: required  # each pod needs a machine of its own; preferred: pods may share one
   networkPolicy: true  # closes the bus, and opens the other ports to all; false if you have a stricter policy
@@ -87,6 +85,7 @@ cluster:
   masters: 3
   backupCount: 1  # replicas of each master that have a write before it is answered
   asyncBackupCount: 0  # further replicas, for which no reply waits
+  # secret: ""  # the nodes log in to each other with its key `secret`; empty: the chart creates one
   antiAffinity: required  # each pod needs a machine of its own; preferred: pods may share one
   networkPolicy: true  # closes the bus, and opens the other ports to all; false if you have a stricter policy
   domain: cluster.local  # the DNS domain of Kubernetes, also for standbys and a failover group

@@ -12,11 +12,14 @@ monitoring:
   http-port: 9121
 process:
   dir: /var/lib/cobnut
-{{- if (.Values.settings).keep }}
-  keep-settings: true
+{{- if kindIs "bool" (.Values.settings).keep }}
+  keep-settings: {{ .Values.settings.keep }}
 {{- end }}
 persistence:
   appendonly: {{ .Values.persistence.enabled }}
+{{- if not (or .Values.persistence.enabled (include "cobnut.configHas" (list . "save"))) }}
+  save: ""  # A snapshot would end with its pod, and bring old values back to a container that has crashed.
+{{- end }}
 {{- with (.Values.archive).url }}
   archive-url: {{ include "cobnut.literal" . }}
 {{- end }}
@@ -47,34 +50,36 @@ redis:
 {{- if $hasBus }}
   cluster-port: 16379
 {{- end }}
-{{- if (.Values.failover).secret }}
+{{- if include "cobnut.nodeSecret" . }}
   cluster-secret-file: /run/secrets/cobnut/group-secret
 {{- end }}
 {{- if (.Values.failover).enabled }}
 failover:
-  master-port: 6380
+  master-port: 6380  # The Service leads here, so a start must fail without it.
   sentinel-port: 26379
-{{- $isSet := false }}
-{{- range omit .Values.config "map" }}
-{{- range $name, $value := . }}
-{{- if and (has $name (list "min-replicas-to-write" "min-slaves-to-write")) (not (kindIs "invalid" $value)) }}{{ $isSet = true }}{{ end }}
-{{- end }}
-{{- end }}
-{{- if not (or .Values.persistence.enabled $isSet) }}
+{{- if not (or .Values.persistence.enabled (include "cobnut.configHas" (list . "min-replicas-to-write" "min-slaves-to-write"))) }}
 replication:
   min-replicas-to-write: 1  # A pod without a volume loses its keys, so it must never have the only copy.
 {{- end }}
 {{- end }}
 {{- if .Values.cluster.enabled }}
   cluster-seeds: {{ include "cobnut.podsDomain" . }}:6379@16379
-  {{- $type := "cluster-preferred-endpoint-type" }}
-  {{- if and .Values.tls.secret (not (or (dig "cluster" $type "" .Values.config) (dig "redis" $type "" .Values.config))) }}
+  {{- if and .Values.tls.secret (not (include "cobnut.configHas" (list . "cluster-preferred-endpoint-type"))) }}
   cluster-preferred-endpoint-type: hostname  # certificates name hosts, not the changing addresses of pods
   {{- end }}
 backups:
   backup-count: {{ .Values.cluster.backupCount }}
   async-backup-count: {{ .Values.cluster.asyncBackupCount }}
 {{- end }}
+{{- end -}}
+
+{{/* Not empty if any table of `config` has one of these options. It takes a list: the root, and the names. */}}
+{{- define "cobnut.configHas" -}}
+{{- range omit (first .).Values.config "map" -}}
+{{- range $name, $value := . -}}
+{{- if and (has $name (rest $)) (not (kindIs "invalid" $value)) }}yes{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{/* cobnut.toml. The number of pods is not in it, so scaling restarts no pod. What is null is left out. */}}

@@ -1,12 +1,11 @@
 {{/*
-Without --reuse-values an upgrade gets the defaults. It may take TLS, users, standbys, stores, the archive, the tier, the
-kept settings or a group's secret away only if its values name them. values.yaml leaves these values out, so that a value
-that is there comes from the user.
+Without --reuse-values an upgrade gets the defaults. It may take TLS, users, standbys, stores, the archive or the tier away
+only if its values name them. values.yaml leaves these values out, so that a value that is there comes from the user.
 */}}
 {{- define "cobnut.refuseLosses" -}}
 {{- $values := .root.Values -}}
 {{- $namespace := .root.Release.Namespace -}}
-{{- $toml := get ((lookup "v1" "ConfigMap" $namespace (include "cobnut.mountedConfigMap" .pod)).data | default dict) "cobnut.toml" -}}
+{{- $toml := include "cobnut.mountedToml" (list .root .pod) -}}
 {{- $inUse := list -}}
 {{- range .pod.volumes -}}
 {{- if eq .name "stores" }}{{ $inUse = append $inUse "stores.secret=" }}{{ end -}}
@@ -15,7 +14,6 @@ that is there comes from the user.
 {{- range (.secret).items -}}
 {{- if eq .path "users.acl" }}{{ $inUse = append $inUse "users.secret=" }}{{ end -}}
 {{- if eq .path "tls.crt" }}{{ $inUse = append $inUse "tls.secret=" }}{{ end -}}
-{{- if eq .path "group-secret" }}{{ $inUse = append $inUse "failover.secret=" }}{{ end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -27,7 +25,6 @@ that is there comes from the user.
 {{- end -}}
 {{- if contains "\ntier-dir = " $toml }}{{ $inUse = append $inUse "tier.size=" }}{{ end -}}
 {{- if contains "\narchive-url = " $toml }}{{ $inUse = append $inUse "archive.url=" }}{{ end -}}
-{{- if contains "\nkeep-settings = true\n" $toml }}{{ $inUse = append $inUse "settings.keep=false" }}{{ end -}}
 {{- $lost := list -}}
 {{- range $inUse -}}
 {{- $path := regexSplit "[.=]" . -1 -}}

@@ -83,7 +83,7 @@ securityContext:
 {{/* All Secrets as files in one folder. The volume is empty if there are none. */}}
 {{- define "cobnut.secretsVolume" -}}
 - name: secrets
-  {{- if or .Values.password.enabled .Values.users.secret .Values.tls.secret (.Values.failover).secret }}
+  {{- if or .Values.password.enabled .Values.users.secret .Values.tls.secret (include "cobnut.nodeSecret" .) }}
   projected:
     defaultMode: 288  # 0440
     sources:
@@ -102,7 +102,7 @@ securityContext:
           name: {{ quote .Values.tls.secret }}
           items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}, {key: ca.crt, path: ca.crt}]
       {{- end }}
-      {{- with (.Values.failover).secret }}
+      {{- with include "cobnut.nodeSecret" . }}
       - secret:
           name: {{ quote . }}
           items: [{key: secret, path: group-secret}]

@@ -17,6 +17,7 @@ nothing has changed yet. `lookup` finds nothing in `helm template`.
 {{- end -}}
 {{- end -}}
 {{- include "cobnut.refuseLosses" (dict "pod" . "root" $) -}}
+{{- include "cobnut.refuseOtherSecret" (dict "pod" . "root" $) -}}
 {{- else -}}
 {{- include (.Release.IsUpgrade | ternary "cobnut.refuseOtherName" "cobnut.refuseVolumeOfNode") . -}}
 {{- end -}}
@@ -24,18 +25,15 @@ nothing has changed yet. `lookup` finds nothing in `helm template`.
 
 {{/* The schema cannot check these, because cluster-secret-file may stand in more than one table of `config`. */}}
 {{- define "cobnut.refuseUnfitSettings" -}}
-{{- $group := .Values.failover | default dict -}}
-{{- $ownFile := "" -}}
-{{- range omit .Values.config "map" -}}
-{{- $ownFile = get (. | default dict) "cluster-secret-file" | default $ownFile -}}
+{{- range $mode := list "failover" "cluster" -}}
+{{- $values := get $.Values $mode | default dict -}}
+{{- if and $values.secret (not $values.enabled) -}}
+{{- fail (printf "%s.secret needs %s.enabled=true. Set that, or leave it out" $mode $mode) -}}
+{{- else if and $values.secret (include "cobnut.configHas" (list $ "cluster-secret-file")) -}}
+{{- fail (printf "%s.secret sets cluster-secret-file, so leave that option out of `config`" $mode) -}}
 {{- end -}}
-{{- if and $group.secret (not $group.enabled) -}}
-{{- fail "failover.secret is only for a failover group. Set failover.enabled=true, or leave it out" -}}
-{{- else if and $group.secret $ownFile -}}
-{{- fail "failover.secret sets cluster-secret-file, so leave that option out of `config`" -}}
-{{- else if and (.Values.settings).keep $group.enabled (not (or $group.secret $ownFile)) -}}
-{{- fail "settings.keep needs failover.secret in a failover group: the members share settings only if they have a secret. Name a Secret whose key `secret` has at least 16 random characters" -}}
-{{- else if and (.Values.settings).keep (not (or $group.enabled .Values.persistence.enabled)) -}}
+{{- end -}}
+{{- if and (.Values.settings).keep (not (or (.Values.failover).enabled .Values.persistence.enabled)) -}}
 {{- fail "settings.keep needs persistence.enabled: without a volume, the kept settings end with their pod" -}}
 {{- end -}}
 {{- end -}}

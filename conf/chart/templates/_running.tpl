@@ -13,6 +13,11 @@
 {{- range .volumes }}{{ if eq .name "config" }}{{ (.configMap).name }}{{ end }}{{ end -}}
 {{- end -}}
 
+{{/* The cobnut.toml in that ConfigMap. It takes a list: the root, and the spec of a pod. */}}
+{{- define "cobnut.mountedToml" -}}
+{{- get ((lookup "v1" "ConfigMap" (first .).Release.Namespace (include "cobnut.mountedConfigMap" (last .))).data | default dict) "cobnut.toml" -}}
+{{- end -}}
+
 {{/*
 The earlier configurations that pods may still mount, by the names of their ConfigMaps, as JSON. Helm would delete them
 before those pods are replaced. While a rolling update is under way, any of them may be mounted.
@@ -50,7 +55,7 @@ What a new release names but Kubernetes lacks, as JSON. A parent chart or the us
 {{- $missing := dict "secrets" list "others" false -}}
 {{- $namespace := .Release.Namespace -}}
 {{- if and .Release.IsInstall (lookup "v1" "ConfigMap" $namespace "") -}}
-{{- range $value := list "password" "users" "tls" "stores" "archive" "failover" -}}
+{{- range $value := list "password" "users" "tls" "stores" "archive" "failover" "cluster" -}}
 {{- $secret := (get $.Values $value | default dict).secret -}}
 {{- if and $secret (or (ne $value "password") $.Values.password.enabled) (not (lookup "v1" "Secret" $namespace $secret)) -}}
 {{- $_ := set $missing "secrets" (append $missing.secrets $value) -}}

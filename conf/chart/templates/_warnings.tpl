@@ -4,7 +4,7 @@
 {{- range $table, $options := omit .Values.config "map" -}}
 {{- range $name, $value := $options -}}
 {{- if and (eq $name "maxmemory") (ge (include "cobnut.memoryBytes" (list $value $limit) | float64) $limit) }}
-WARNING: config.{{ $table }}.maxmemory is not below `memory`, {{ $.Values.memory }}. The kernel will kill a full server. Write 75%, or raise `memory`.
+WARNING: config.{{ $table }}.maxmemory is not below `memory`, {{ $.Values.memory }}. The kernel will kill a full server. Leave it out, or raise `memory`.
 {{- else if and $value (hasSuffix "key-file-pass" $name) }}
 WARNING: config.{{ $table }}.{{ $name }} stands in a ConfigMap, where all who may view the namespace read it. Put a key without a passphrase into the Secret.
 {{- end -}}
@@ -14,6 +14,9 @@ WARNING: config.{{ $table }}.{{ $name }} stands in a ConfigMap, where all who ma
 {{- if regexMatch "(^|[\\s?&])password\\s*=|://[^/@]*:[^/@]*@" (get ($fields | default dict) "store-address" | toString) }}
 WARNING: the store-address of map {{ include "cobnut.literal" $map }} has a password, and stands in a ConfigMap. Use store-password-file and stores.secret.
 {{- end -}}
+{{- end -}}
+{{- if include "cobnut.introducesSecret" . }}
+WARNING: the nodes get a secret, but do not require it yet. When all pods are replaced, run `helm upgrade --reuse-values` once more.
 {{- end -}}
 {{- range (include "cobnut.missing" . | fromJson).secrets }}
 WARNING: the Secret {{ (get $.Values .).secret }} of {{ . }}.secret does not exist, so it was not checked. The pods wait for it.

@@ -8,7 +8,6 @@
 {{- $_ := set (get $values .) (eq . "password" | ternary "enabled" "secret") false -}}
 {{- end -}}
 {{- if has "archive" $missing.secrets }}{{ $_ := unset $values "archive" }}{{ end -}}
-{{- if has "failover" $missing.secrets }}{{ $_ := unset $values "settings" }}{{ end -}}
 {{- with set (omit . "Values") "Values" $values -}}
 apiVersion: v1
 kind: ConfigMap

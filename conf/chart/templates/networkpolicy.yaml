@@ -1,6 +1,6 @@
 {{- $mode := include "cobnut.busMode" . -}}
 {{- if and $mode (ne (toString (get .Values $mode).networkPolicy) "false") -}}
-# Only the nodes may reach the bus, which has no password in a cluster. The other ports stay open.
+# Only the nodes may reach the bus. The other ports stay open.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -86,6 +86,9 @@ spec:
             {{- else if $group }}
             - --failover-peers=$(PEERS)
             {{- end }}
+            {{- if include "cobnut.introducesSecret" . }}
+            - --cluster-require-secret=no
+            {{- end }}
             {{- if or $cluster $group }}
             {{- if not (regexMatch "(?m)^availability-zone = " (include "cobnut.toml" .)) }}
             - --availability-zone=$(ZONE)
