@@ -100,6 +100,13 @@ Result<User> User::with_rules(std::span<const Bytes> words, const RuleContext& c
   return changed;
 }
 
+User User::of_node(Bytes login_name, const RuleContext& context) {
+  constexpr Bytes kRules[] = {"on", "+ping", "+replconf", "+psync", "+sync"};
+  Result<User> user = User(kNodeUser, false).with_rules(kRules, context);
+  user->login_name_ = login_name;
+  return std::move(*user);
+}
+
 User User::with_password(Bytes password) const {
   User changed = *this;
   changed.nopass_ = password.empty();

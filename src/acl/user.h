@@ -22,6 +22,9 @@ class User {
   User(Bytes name, bool all_channels) : name_(name), root_(all_channels) {}
   // Returns the `default` user of a server without rules. An empty password means nopass.
   static User initial(Bytes password);
+  // Returns the user of a node's connection (node_user.h), which may only replicate. `login_name`
+  // is the user whose password the node has proved, or kNodeUser if it has proved the secret.
+  static User of_node(Bytes login_name, const RuleContext& context);
 
   // Returns a copy with these rules applied. A selector may be one word, or several from "(" to
   // ")". An error has Redis's text, without "ERR ". With `shows_secrets` it may contain a password.
@@ -31,6 +34,8 @@ class User {
   User with_password(Bytes password) const;
 
   const std::string& name() const { return name_; }
+  // It differs from name() only after of_node().
+  const std::string& login_name() const { return login_name_.empty() ? name_ : login_name_; }
   bool is_on() const { return on_; }
   bool needs_password() const { return !nopass_; }
   // Whether it is on and has this password. The hashes are compared in constant time.
@@ -59,7 +64,7 @@ class User {
   Bytes change_passwords(Bytes rule);
   Bytes add_selector(Bytes rules, const RuleContext& context);
 
-  std::string name_;
+  std::string name_, login_name_;
   Selector root_;
   std::vector<Selector> selectors_;
   std::vector<std::string> hashes_;

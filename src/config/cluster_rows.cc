@@ -44,7 +44,8 @@ const Option kClusterTable[] = {
      .field = &Options::cluster_require_secret,
      .runtime = Runtime::kLocal,
      .ours = true,
-     .doc = "The bus admits only nodes that prove the secret of cluster-secret-file."},
+     .doc = "Nodes must prove the secret of cluster-secret-file, which implies yes. Set no while "
+            "running nodes get their first secret."},
     {.name = "cluster-node-timeout",
      .field = &Options::cluster_node_timeout,
      .unit = OptionUnit::kMilliseconds,

@@ -53,6 +53,8 @@ constexpr ImpliedRule kImpliedRules[] = {
     {"maxmemory-clients", [](const Options& o) { return o.maxmemory != 0; }, "10%",
      "there is a maxmemory"},
     {"client-output-buffer-limit", rules_group, "normal 256mb 0 0", kBecauseOfGroup},
+    {"cluster-require-secret", [](const Options& o) { return !o.cluster_secret_file.empty(); },
+     "yes", "cluster-secret-file is set"},
     {"cluster-node-timeout", rules_group, "3000", kBecauseOfGroup},
 };
 

@@ -1,7 +1,8 @@
 // The password login of this process at another server, as a client or as a node. Pure.
 //
 // Each connection sends request() by itself, because some block and others do not. What a refusal
-// means is also up to it. Nodes that share a secret prove that instead (server_state/node_login.h).
+// means is also up to it. The members of a group, and nodes that share a secret, prove a key
+// instead (server_state/node_login.h).
 #pragma once
 
 #include <span>

@@ -10,11 +10,16 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/mutex.h"
 #include "base/result.h"
 #include "config/options.h"
 
 namespace cobnut {
+
+constexpr Bytes kPeerLacksSecret =
+    "that node has no cluster-secret-file. Give it one, or set cluster-require-secret no here "
+    "until all nodes have it";
 
 class ClusterSecret {
  public:

@@ -64,6 +64,16 @@ acl::UserPointer Users::verify(Bytes name, Bytes password, Bytes caller) {
   return nullptr;
 }
 
+// A user without a password accepts any password, but the proof needs a key that both sides have.
+// So the empty password is accepted, and also this member's own masterauth, which lets a running
+// failover group get its first password.
+std::vector<std::string> Users::keys_for_members(Bytes name, const std::string& own_key) {
+  const acl::UserPointer user = find(name);
+  if (user == nullptr || !user->is_on()) return {};
+  if (user->needs_password()) return user->password_hashes();
+  return {acl::password_hash(""), own_key};
+}
+
 bool Users::may_run(const acl::User& user, std::initializer_list<Bytes> commands) {
   const auto& known = catalog().commands;
   return std::ranges::all_of(commands, [&](Bytes name) {

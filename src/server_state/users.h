@@ -10,6 +10,8 @@
 #include <initializer_list>
 #include <mutex>
 #include <span>
+#include <string>
+#include <vector>
 
 #include "acl/denial_log.h"
 #include "acl/user_list.h"
@@ -36,6 +38,9 @@ class Users {
   // Authenticates a caller that is no client. nullptr: the name or the password is wrong, or the
   // user is off. ACL LOG then has an entry, with `caller` in place of a client.
   acl::UserPointer verify(Bytes name, Bytes password, Bytes caller);
+  // Returns the keys by which a member of a failover group may prove the password of this user.
+  // `own_key` is the one of this member's login. It is empty if the user cannot log in.
+  std::vector<std::string> keys_for_members(Bytes name, const std::string& own_key);
   // Whether the user may run each of these commands, keys and channels aside. They have their full
   // names in lower case, whatever rename-command says: "info", "client|list".
   bool may_run(const acl::User& user, std::initializer_list<Bytes> commands);

@@ -8,6 +8,7 @@
 #include "base/quoting.h"
 #include "base/text.h"
 #include "executor/waits/reply_gate.h"
+#include "peer/login.h"
 
 namespace cobnut {
 
@@ -95,8 +96,15 @@ void note_files_in_force(Server& server, const Options& options, const acl::User
 }
 
 void answer_member(Context& cx, Args args) {
-  if (cx.server.clients.user_name(cx.session->info()) != acl::kNodeUser)
-    return cx.reply.error("NOPERM only a member that has proved the group's secret may send this");
+  // Any user with +psync can log in as a node, but it must not get to change the other users.
+  const acl::UserPointer& user = cx.session->info().user;
+  if (user == nullptr || user->name() != acl::kNodeUser ||
+      (user->login_name() != acl::kNodeUser &&
+       user->login_name() != login_at_nodes(cx.server.options.current()).user())) {
+    return cx.reply.error(
+        "NOPERM only a member that has proved the group's secret, or the password of this member's "
+        "masteruser, may send this");
+  }
   if (!keeps_settings(cx.server) || cx.server.cluster.group == nullptr)
     return cx.reply.error("ERR it needs keep-settings yes");
   if (args[1] == kGetSettings)

@@ -74,23 +74,33 @@ MemberAnswer refusal_by_member(Bytes why) {
   return {MemberAnswer::Kind::kRefuses, printable(why, 1024)};
 }
 
-// Proves to `member` that this server knows the group's secret, and checks the member's proof. The
-// challenge must begin with the member's node id, so the proof cannot be relayed to another node.
-MemberAnswer log_in_at_member(BlockingLink& link, const PeerView& member,
-                              const std::vector<std::string>& keys) {
-  const auto challenge = exchange_line(link, kNodeGreetingWords, kLoginLineBytesMax);
-  if (!challenge) return silence();
-  if (challenge->starts_with("-DENIED") || challenge->starts_with("-ERR max number"))
+Login own_login(Server& server) {
+  const OptionsReadGuard reads(server.options, PublishedOptions::Other::kSettings);
+  return login_at_nodes(server.options.current());
+}
+
+// Proves the group's secret or password to `member`, and checks the member's proof. The challenge
+// must have the member's node id, so the proof cannot be relayed to another node.
+MemberAnswer log_in_at_member(Server& server, BlockingLink& link, const PeerView& member) {
+  const auto line = exchange_line(link, kNodeGreetingWords, kLoginLineBytesMax);
+  if (!line || line->starts_with("-DENIED") || line->starts_with("-ERR max number"))
     return silence();
-  if (challenge->starts_with('+') && !challenge->starts_with("+" + member.id))
+  const std::optional<NodeChallenge> challenge = NodeChallenge::of(*line);
+  if (challenge && challenge->node_id() != member.id)
     return silence();  // The member has lost its data directory, and so has a new node id.
-  if (!challenge->starts_with('+'))
-    return refusal_by_member("it needs version 0.7.0, cluster-secret-file and keep-settings yes");
-  const NodeProofs proofs(keys, Bytes(*challenge).substr(1));
+  const ClusterSecret& secret = *server.cluster.cluster->secret();
+  const std::vector<std::string> keys = secret.keys();
+  const bool uses_secret = challenge && challenge->has_secret && !keys.empty();
+  if (!uses_secret && secret.is_required()) return refusal_by_member(kPeerLacksSecret);
+  if (!uses_secret && (!challenge || member.needs_plain_password))
+    return refusal_by_member("it needs an upgrade, or cluster-secret-file and keep-settings yes");
+  const NodeProofs proofs = uses_secret ? NodeProofs(keys, challenge->text)
+                                        : NodeProofs(own_login(server), challenge->text);
   const auto proof = exchange_line(link, proofs.request, kLoginLineBytesMax);
   if (!proof) return silence();
-  if (!proofs.accept(*proof)) return refusal_by_member("it has another cluster-secret-file");
-  return {MemberAnswer::Kind::kAccepts};
+  if (proofs.accept(*proof)) return {MemberAnswer::Kind::kAccepts};
+  return refusal_by_member(uses_secret ? "it has another cluster-secret-file"
+                                       : "it refuses the login of masteruser and masterauth");
 }
 
 // Blocks until the member has answered, or `gives_up` returns true.
@@ -103,7 +113,7 @@ MemberAnswer ask_member(Server& server, const PeerView& member, Bytes request, B
   });
   if (link.open(way_to_member(server, member), member.ip) != BlockingLink::Opening::kDone)
     return silence();
-  MemberAnswer login = log_in_at_member(link, member, server.cluster.cluster->secret()->keys());
+  MemberAnswer login = log_in_at_member(server, link, member);
   if (!login.accepts()) return login;
   const Bytes words[] = {"REPLCONF", request, argument};
   const std::optional<std::string> line = exchange_line(link, words, kAnswerBytesMax);

@@ -257,6 +257,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .token = settings.token};
   report.announced = settings.announced;
   report.lacks_login = lacks_login(bus);
+  report.takes_proofs = true;
   report.missed_ports = missed_ports(bus);
   report.unreached = silent_members(bus);
   report.steady = steady_members(bus);

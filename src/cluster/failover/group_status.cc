@@ -94,6 +94,8 @@ PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport&
           .only_votes = report.only_votes,
           .is_in_sync = is_current && report.is_ready && !report.only_votes,
           .has_link = is_current && report.has_link,
+          .needs_plain_password =
+              !is_myself && peer.answers && is_reachable(bus, peer) && !report.takes_proofs,
           .offset = report.offset,
           .silent_ms = is_myself ? 0 : bus.since(std::max(peer.heard_ms, bus.myself().added_ms)),
           .differences = differences_of(bus, peer),

@@ -29,7 +29,8 @@ constexpr bool PeerReport::*kReportFlags[] = {&PeerReport::loads,
                                               &PeerReport::can_lose_one,
                                               &PeerReport::has_known_master,
                                               &PeerReport::is_at_saved_entry,
-                                              &PeerReport::lacks_login};
+                                              &PeerReport::lacks_login,
+                                              &PeerReport::takes_proofs};
 
 std::string write_report(const PeerReport& report) {
   uint64_t flags = 0;

@@ -79,9 +79,10 @@ FaultTexts texts_of(LoginFault fault) {
       return {kNoSharedSecret, kNoSharedSecret};
     case LoginFault::kNeedsSecret:
       return {"that node requires the secret. Set cluster-secret-file here",
-              "it has no cluster-secret-file, and this node takes no password in its place"};
+              "it has no cluster-secret-file. Give it one, or set cluster-require-secret no here "
+              "until all nodes have it"};
     case LoginFault::kLacksSecret:
-      return {"that node has no cluster-secret-file, and cluster-require-secret is yes here"};
+      return {kPeerLacksSecret};
   }
   return {};
 }
@@ -176,14 +177,8 @@ bool LoginGuard::is_protected(bool is_loopback) {
   return !is_loopback && rules_.is_protected && !users_.default_needs_password();
 }
 
-// A user without a password accepts any password, but the proof needs a key that both sides have.
-// So the empty password is accepted, and also this member's own masterauth, which lets a running
-// failover group get its first password.
 std::vector<std::string> LoginGuard::keys_of(Bytes user) {
-  const acl::UserPointer found = users_.find(user);
-  if (found == nullptr || !found->is_on()) return {};
-  if (found->needs_password()) return found->password_hashes();
-  return {acl::password_hash(""), rules_.password_hash};
+  return users_.keys_for_members(user, rules_.password_hash);
 }
 
 // A process at a dead member's address could relay calls to a living member, and so pass for the

@@ -233,7 +233,7 @@ void cmd_psync(Context& cx, Args args) {
   ClientInfo& client = cx.session->info();
   std::vector<std::string> said;
   if (client.replconf != nullptr) said = std::move(*client.replconf);
-  said.push_back(cx.server.clients.user_name(client));
+  said.emplace_back(client.user != nullptr ? client.user->login_name() : acl::kDefaultUser);
   std::vector<std::string> request(args.argv().begin(), args.argv().end());
   client.heir = std::make_unique<std::function<void(ConnectedSocket)>>(
       [=](ConnectedSocket socket) { replication->adopt(std::move(socket), said, request); });

@@ -151,6 +151,7 @@ class MasterLink final : private PeerSocket::Owner {
   void refuse_unsupported(const std::string& why);
   void begin_handshake();
   void challenge_answered(const std::string& line);
+  bool may_send_password() const;
   void proof_answered(const std::string& line);
   void ask(Stage stage);
   void send(std::initializer_list<Bytes> argv);

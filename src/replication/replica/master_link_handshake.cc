@@ -14,6 +14,7 @@
 #include "replication/master/replica_peer.h"
 #include "replication/replica/master_link.h"
 #include "resp/request_encoder.h"
+#include "server_state/failover_group.h"
 
 namespace cobnut::replication {
 
@@ -193,10 +194,10 @@ void MasterLink::psync_answered(const std::string& line) {
   }
 }
 
-// ---- the login with the cluster's secret (server_state/node_login.h)
+// ---- the login of a node (server_state/node_login.h)
 
-// A plain replica follows a server outside of its group, which has no secret. A member greets even
-// without a secret, because that admits it beyond maxclients (net/spare_connections.h).
+// A plain replica follows a server outside of its group, which takes only AUTH. A member greets even
+// without a password, because that admits it beyond maxclients (net/spare_connections.h).
 void MasterLink::begin_handshake() {
   const bool greets = options_.has_failover_group() || !options_.cluster_secret_file.empty();
   if (master_.id.empty() || !greets) return ask(Stage::kPing);
@@ -209,23 +210,37 @@ void MasterLink::challenge_answered(const std::string& line) {
     return fail("it answered AUTH with " + line);
   const ClusterSecret& secret = cluster_secret();
   const std::vector<std::string> keys = secret.keys();
-  const Bytes challenge = line.starts_with('+') ? Bytes(line).substr(1) : Bytes();
-  const Bytes id = challenge.substr(0, master_.id.size());
-  if (keys.empty() || !rdb::Origin::is_id(id)) {
-    if (!secret.is_required()) return ask(Stage::kPing);
-    return fail("it has no cluster-secret-file, and cluster-require-secret is yes here");
-  }
-  if (!may_sync_from(master_.id, id)) return check_id(id);
+  std::optional<NodeChallenge> challenge = NodeChallenge::of(line);
+  if (challenge && !rdb::Origin::is_id(challenge->node_id())) challenge.reset();
+  const bool uses_secret = challenge && challenge->has_secret && !keys.empty();
+  if (!uses_secret && secret.is_required()) return fail(std::string(kPeerLacksSecret));
+  if (!uses_secret && may_send_password()) return ask(Stage::kPing);
+  if (!challenge)
+    return fail("it does not ask for a proof of the password, so it is not the master");
+  if (!may_sync_from(master_.id, challenge->node_id())) return check_id(challenge->node_id());
 
   stage_ = Stage::kProof;
-  socket_->send(encode_request(proofs_.emplace(keys, challenge).request));
+  proofs_ = uses_secret ? NodeProofs(keys, challenge->text)
+                        : NodeProofs(login_at_master(options_), challenge->text);
+  socket_->send(encode_request(proofs_->request));
+}
+
+// The master of a cluster may be Redis or Valkey. In a group only the bus decides, because any
+// listener could answer as an old version does.
+bool MasterLink::may_send_password() const {
+  const FailoverGroup* const group = parts_.server.cluster.group;
+  if (group == nullptr || login_at_master(options_).empty()) return true;
+  const FailoverGroup::View view = group->view();
+  const PeerView* const master = view->peer_with(master_.id);
+  return master != nullptr && master->needs_plain_password;
 }
 
 void MasterLink::proof_answered(const std::string& line) {
   if (proofs_->accept(line)) return ask(Stage::kPort);
   cluster_secret().logins_failed++;
-  fail(line.starts_with('-') ? "it refuses the secret: " + line
-                             : "it does not know the secret, so it is not the master");
+  fail(line.starts_with('-')
+           ? "Unable to AUTH to MASTER: " + line
+           : "it does not know the secret or the password, so it is not the master");
 }
 
 }  // namespace cobnut::replication
