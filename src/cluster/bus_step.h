@@ -72,9 +72,10 @@ struct BusSettings {
   int64_t replica_ping_period_s = 10;  // repl-ping-replica-period
   int64_t migration_barrier = 1;
   int64_t backup_count = 0, async_backup_count = 0;
-  int64_t min_backup_count = -1;      // -1 stands for the default (backups/floor.h)
-  int64_t min_replicas_to_write = 0;  // It is 0 while that option is not in force.
-  int64_t failover_after_ms = 0;      // the option failover-after, or 0 if it is off
+  int64_t min_backup_count = -1;        // -1 stands for the default (backups/floor.h)
+  int64_t min_replicas_to_write = 0;    // It is 0 while that option is not in force.
+  int64_t failover_after_ms = 0;        // the option failover-after, or 0 if it is off
+  bool dissolves_unbacked_sets = true;  // It is false if backup-count is only implied.
   bool allows_replica_migration = true;
   bool requires_full_coverage = true;
   bool replica_no_failover = false;

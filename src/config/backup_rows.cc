@@ -14,9 +14,9 @@ const Option kBackupRows[] = {
      .max = kBackupsMax,
      .runtime = Runtime::kShared,
      .ours = true,
-     .doc =
-         "Synchronous replicas in a cluster: how many replicas must have a write before it is "
-         "acknowledged. This many nodes of a shard can fail without losing an acknowledged write."},
+     .doc = "Synchronous replicas in a cluster: how many replicas must have a write before it is "
+            "acknowledged. This many nodes of a shard can fail without losing an acknowledged "
+            "write. With cluster-seeds it is 1 by default."},
     {.name = "min-backup-count",
      .field = &Options::min_backup_count,
      .min = -1,

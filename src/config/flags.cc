@@ -32,7 +32,7 @@ constexpr ActionFlag kActions[] = {
     {"--version", Action::kVersion, "The version."},
     {"-v", Action::kVersion, {}},
     {"--check-config", Action::kCheckConfig,
-     "Report errors and options without effect in the configuration, and exit."},
+     "Report errors, options without effect and implied options, and exit."},
     {"--try-config", Action::kTryConfig,
      "Run a configuration file on port 7000, apart from the server that uses it."},
     {"--print-sql", Action::kPrintSql,

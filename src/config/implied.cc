@@ -55,6 +55,8 @@ constexpr ImpliedRule kImpliedRules[] = {
     {"client-output-buffer-limit", rules_group, "normal 256mb 0 0", kBecauseOfGroup},
     {"cluster-require-secret", [](const Options& o) { return !o.cluster_secret_file.empty(); },
      "yes", "cluster-secret-file is set"},
+    {"backup-count", [](const Options& o) { return o.cluster_enabled && !o.cluster_seeds.empty(); },
+     "1", "cluster-seeds is set"},
     {"cluster-node-timeout", rules_group, "3000", kBecauseOfGroup},
 };
 
@@ -93,6 +95,10 @@ void set_unwritten(Options& options, const Option& option, Bytes text) {
 
 }  // namespace
 
+bool may_be_implied(const Option& option) {
+  return std::ranges::contains(kImpliedRules, option.name, &ImpliedRule::option);
+}
+
 void imply_options(Options& options) {
   for (const Option* option : options_left_to_rules(options))
     set_unwritten(options, *option, text_if_unwritten(options, *option));
@@ -101,8 +107,10 @@ void imply_options(Options& options) {
 void follow_implied(const Options& before, Options& after) {
   for (const Option* option : options_left_to_rules(after)) {
     const std::string text = text_if_unwritten(after, *option);
-    if (option->is_settable() &&
-        (before.is_written(option->name) || text != text_if_unwritten(before, *option)))
+    // An operator empties cluster-seeds to place slots by hand, and not to give up the backups.
+    const bool stays = option->name == "backup-count" && text == "0";
+    const bool has_changed = !stays && text != text_if_unwritten(before, *option);
+    if (option->is_settable() && (has_changed || before.is_written(option->name)))
       set_unwritten(after, *option, text);
   }
 }
@@ -123,5 +131,7 @@ std::vector<ImpliedOption> implied_options(const Options& options) {
   }
   return all;
 }
+
+std::string ImpliedOption::line() const { return std::string(option->name) + " " + value; }
 
 }  // namespace cobnut

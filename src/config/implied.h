@@ -12,6 +12,8 @@
 
 namespace cobnut {
 
+bool may_be_implied(const Option& option);  // whether it has a rule
+
 // Gives each option that has a rule, and is not written, its implied value or its default. The
 // start may call it again after it has changed `options.found`.
 void imply_options(Options& options);
@@ -28,6 +30,8 @@ struct ImpliedOption {
   const Option* option;
   std::string value;  // as redis.conf writes it
   Bytes reason;       // It follows the word "because".
+
+  std::string line() const;  // "appendonly yes"
 };
 std::vector<ImpliedOption> implied_options(const Options& options);
 

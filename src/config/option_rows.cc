@@ -92,7 +92,8 @@ const Option kNetworkRows[] = {
      .runtime = Runtime::kShared,
      .is_multi_arg = true,
      .doc = "A client is disconnected when its unsent replies exceed the hard limit, or exceed the "
-            "soft limit for the given seconds; 0: no limit."},
+            "soft limit for the given seconds; 0: no limit. In a failover group, normal clients "
+            "have a hard limit of 256mb by default."},
 };
 
 const Option kSecurityRows[] = {
@@ -254,7 +255,8 @@ const Option kMemoryOptionRows[] = {
      .percent = &Options::maxmemory_percent,
      .runtime = Runtime::kLocal,
      .doc = "Memory for keys, values and their tables; \"75%\": a share of what the machine or the "
-            "container has; 0: no limit."},
+            "container has; 0: no limit. If it is not set, it is 75% in a failover group and under "
+            "a container's limit."},
     {.name = "maxmemory-policy",
      .field = &Options::maxmemory_policy,
      .names = kPolicies,
@@ -269,7 +271,8 @@ const Option kMemoryOptionRows[] = {
      .check = check_client_memory,
      .doc = "Memory for the buffers, subscriptions and watched keys of all clients, or a share of "
             "maxmemory: above it those that use most are disconnected; 0: buffers have no limit, "
-            "and the rest gets a quarter of the memory beyond maxmemory."},
+            "and the rest gets a quarter of the memory beyond maxmemory. If it is not set, clients "
+            "that do not read their replies get 10%, and at least 64 MB."},
     {.name = "maxmemory-queries",
      .field = &Options::maxmemory_queries,
      .unit = OptionUnit::kMemory,

@@ -88,9 +88,14 @@ SettingValues values_of(const Options& options) {
 Status set_value(Options& options, const SettingName& name, const SettingValue& value) {
   if (name.kind == SettingKind::kMap) return set_map_value(options, name.name, value);
   const Option* const option = name.option();
-  if (option == nullptr || !value) return Error{"this version has no such option"};
+  if (option == nullptr || (!value && !may_be_implied(*option)))
+    return Error{"this version has no such option"};
   const Options before = options;
-  if (const auto wrong = set_option_text(options, *option, *value)) return Error{wrong->friendly};
+  if (!value) {
+    options.written.erase(option->name);
+  } else if (const auto wrong = set_option_text(options, *option, *value)) {
+    return Error{wrong->friendly};
+  }
   follow_implied(before, options);
   return Ok{};
 }

@@ -45,7 +45,7 @@ SettingValues changes_between(const SettingValues& before, const SettingValues& 
 
 SettingValues values_of(const Options& options);  // all options and maps
 // Changes an option, with those that it implies, or a map. It checks only the value itself, and no
-// error shows that.
+// error shows that. An option that may be implied is no longer written if it gets no value.
 Status set_value(Options& options, const SettingName& name, const SettingValue& value);
 
 }  // namespace cobnut

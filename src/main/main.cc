@@ -14,6 +14,7 @@
 #include "commands/families.h"
 #include "commands/server/command_docs.h"
 #include "config/flags.h"
+#include "config/implied.h"
 #include "config/manual.h"
 #include "config/option_table.h"
 #include "config/reference.h"
@@ -76,6 +77,8 @@ int check_configuration(CommandLine& line) {
   if (has_script) print(stores.scripts);
   if (!stores.problems.empty()) return 1;
   line.notes.insert(line.notes.end(), stores.notes.begin(), stores.notes.end());
+  for (const ImpliedOption& implied : implied_options(line.options))
+    line.notes.push_back("implied: " + implied.line() + ", because " + std::string(implied.reason));
   return print(join(line.notes, "\n") + (line.notes.empty() ? "" : "\n") +
                "the configuration is good\n");
 }

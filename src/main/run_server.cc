@@ -39,6 +39,7 @@
 #include "cluster/runtime/nodes_file.h"
 #include "command_api/table.h"
 #include "config/config_command.h"
+#include "config/implied.h"
 #include "config/log_options.h"
 #include "config/loop_count.h"
 #include "config/secret_file.h"
@@ -177,6 +178,9 @@ bool prepare_process(const Options& options, std::span<const std::string> notes,
   }
   install_crash_report();
   for (const std::string& note : notes) log::warning("config", "{}", note);
+  if (const std::vector<ImpliedOption> implied = implied_options(options); !implied.empty())
+    log::info("config", "Implied options: {}",
+              join(implied, ", ", [](const ImpliedOption& each) { return each.line(); }));
   return true;
 }
 

@@ -5,6 +5,7 @@
 #include "acl/user_merge.h"
 #include "base/text.h"
 #include "config/config_file.h"
+#include "config/implied.h"
 #include "server_state/user_sources.h"
 
 namespace cobnut {
@@ -137,6 +138,11 @@ bool Configuration::is_of_flag(const SettingName& name) const {
   const auto place = places.find(name);
   return place != places.end() &&
          (place->second.empty() || place->second.starts_with(std::string(kStdinName) + ":"));
+}
+
+bool Configuration::implies(const SettingName& name) const {
+  const Option* const option = name.option();
+  return option != nullptr && option->is_settable() && may_be_implied(*option) && !entry(name);
 }
 
 SettingValues Configuration::edits_in(const Configuration& newer) const {

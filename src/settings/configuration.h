@@ -38,6 +38,8 @@ struct Configuration {
   SettingValue with_own_password(const SettingValue& rules) const;
   // Whether a command-line flag or standard input sets this setting.
   bool is_of_flag(const SettingName& name) const;
+  // Whether the setting is an option without a line, whose value follows others while it runs.
+  bool implies(const SettingName& name) const;
   // Returns the settings whose lines or values differ in `newer`, with their values in `newer`.
   SettingValues edits_in(const Configuration& newer) const;
 };

@@ -64,6 +64,20 @@ ReloadReport sort_edits(SettingValues& edits, const SettingValues& in_force) {
   return report;
 }
 
+// An option without a line follows the others by itself, so a reload must not make it a written one.
+void leave_to_rules(const Configuration& adopted, const Configuration& newer,
+                    const SettingValues& edits, SettingValues& changes, ReloadReport& report) {
+  for (const auto& [name, value] : edits) {
+    if (!newer.implies(name)) continue;
+    if (adopted.entry(name)) {
+      changes[name] = std::nullopt;
+    } else {
+      changes.erase(name);
+      std::erase(report.applied, name.shown());
+    }
+  }
+}
+
 }  // namespace
 
 SettingsKeeper::SettingsKeeper(Server& server, const CommandLine& line, Configuration configuration,
@@ -200,7 +214,8 @@ Result<bool> SettingsKeeper::forget(const SettingName& name, const SettingsAsker
   }
   KeptSettings next = ledger_.without(ledger_.with_changes(changes, asker), name);
   if (name.kind != SettingKind::kOption || name.option() != nullptr)
-    changes[name] = value_in(configuration.values, name);
+    changes[name] =
+        configuration.implies(name) ? std::nullopt : value_in(configuration.values, name);
   RETURN_IF_ERROR(ledger_.is_shared(name) ? sharing_.change(std::move(next), changes, asker.id)
                                           : ledger_.commit(std::move(next), changes, asker.id));
   return true;
@@ -224,6 +239,7 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
   SettingValues changes = edits;
   std::erase_if(changes,
                 [&](const auto& edit) { return edit.second == value_in(in_force, edit.first); });
+  leave_to_rules(adopted, *newer, edits, changes, report);
   Status applied = draft.take(changes, server_.users.rule_context(draft.options));
   if (applied.ok()) applied = put_into_force(server_, changes, asker.id);
   if (!applied.ok()) {

@@ -4,6 +4,7 @@
 
 #include "base/quoting.h"
 #include "base/text.h"
+#include "config/implied.h"
 #include "config/map_fields.h"
 #include "config/map_lines.h"
 #include "config/option_checks.h"
@@ -45,6 +46,11 @@ std::string origin_in_configuration(const Configuration& configuration, const Se
   const auto place = configuration.places.find(name);
   if (place == configuration.places.end()) return "default";
   return place->second.empty() ? "flag" : place->second;
+}
+
+bool is_implied(const Options& options, const SettingName& name) {
+  const Option* const option = name.option();
+  return option != nullptr && may_be_implied(*option) && !options.is_written(option->name);
 }
 
 bool may_see_setting(Users& users, const acl::User& viewer, SettingKind kind) {
@@ -106,6 +112,8 @@ std::vector<SettingOrigin> origins_of_settings(Server& server, const acl::User& 
         (entry->second.value == value || !problems[name].empty())) {
       origin = keeper.ledger().is_shared(name) ? "shared" : "kept";
       value = entry->second.value;
+    } else if (is_implied(server.options.current(), name)) {
+      origin = "implied";
     } else if (value == value_in(configuration.values, name)) {
       origin = origin_in_configuration(configuration, name);
     }

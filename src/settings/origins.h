@@ -12,8 +12,9 @@ namespace cobnut {
 
 struct SettingOrigin {
   SettingName name;
-  std::string value;    // Secrets are hidden. An absent user or map has "(none)".
-  std::string origin;   // "cobnut.toml:12", "stdin:1", "flag", "kept", "shared" or "runtime"
+  std::string value;  // Secrets are hidden. An absent user or map has "(none)".
+  // "cobnut.toml:12", "stdin:1", "flag", "implied", "kept", "shared" or "runtime"
+  std::string origin;
   std::string problem;  // why a saved value or a config file edit is not applied, or empty
 };
 

@@ -42,6 +42,8 @@ Status SourceServer::start(const std::string& dir) {
                                                          {"--databases", to_text(databases)},
                                                          {"--appendonly", has_log ? "yes" : "no"},
                                                          {"--save", ""},
+                                                         {"--maxmemory", "0"},
+                                                         {"--keep-settings", "no"},
                                                          {"--auto-aof-rewrite-percentage", "0"},
                                                          {"--min-free-disk", "0"},
                                                          {"--threads", "2"},

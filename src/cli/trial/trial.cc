@@ -145,7 +145,7 @@ Status Trial::start_nodes() {
   for (TrialNode& node : nodes_) {
     std::vector<std::string> flags = flags_of(node);
     flags.insert(flags.end(), {"--threads", "1", "--repl-diskless-sync-delay", "0", "--appendonly",
-                               asked_.dir.empty() ? "no" : "yes"});
+                               asked_.dir.empty() ? "no" : "yes", "--save", ""});
     if (asked_.needs_secret)
       flags.insert(flags.end(),
                    {"--cluster-secret-file", std::string("../") + ClusterTrial::kSecretFile});

@@ -100,6 +100,7 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .min_backup_count = options.min_backup_count,
           .min_replicas_to_write = minds_replicas ? options.min_replicas_to_write : 0,
           .failover_after_ms = options.failover_after,
+          .dissolves_unbacked_sets = options.is_written("backup-count"),
           .allows_replica_migration = options.cluster_allow_replica_migration,
           .requires_full_coverage = options.cluster_require_full_coverage,
           .replica_no_failover = options.cluster_replica_no_failover ||

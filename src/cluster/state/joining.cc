@@ -188,7 +188,7 @@ bool has_node_to_place(const BusContext& bus) {
 }
 
 const Node* replica_set_to_dissolve(const BusContext& bus) {
-  if (!needs_backed_takers(bus)) return nullptr;
+  if (!needs_backed_takers(bus) || !bus.settings.dissolves_unbacked_sets) return nullptr;
   const ReplicaSets sets = balancing_replica_sets(bus);
   const Node* chosen = nullptr;
   int64_t voters = 0;

@@ -1,6 +1,8 @@
 #include "executor/admission/client_memory.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "base/log.h"
 #include "base/mutex.h"
@@ -9,11 +11,26 @@
 #include "server_state/server.h"
 
 namespace cobnut {
+namespace {
 
-uint64_t client_memory_limit(const Options& options) {
+uint64_t maxmemory_clients_bytes(const Options& options) {
   const Bytes text = options.maxmemory_clients;
   if (!text.ends_with('%')) return parse_uint(text).value_or(0);
   return options.maxmemory / 100 * parse_uint(text.substr(0, text.size() - 1)).value_or(0);
+}
+
+void evict_client(Server& server, ClientInfo& client, uint64_t bytes, const char* why) {
+  log::warning("net", "client {} uses {} bytes, {}: closed", client.address, bytes, why);
+  server.samples.clients_evicted.fetch_add(1);  // before the client can see that it is closed
+  client.kill();
+  server.clients.remove(client.id);
+  server.kick(client);
+}
+
+}  // namespace
+
+uint64_t client_memory_limit(const Options& options) {
+  return options.is_written("maxmemory-clients") ? maxmemory_clients_bytes(options) : 0;
 }
 
 void limit_client_memory(Server& server) {
@@ -40,13 +57,36 @@ void limit_client_memory(Server& server) {
     const bool is_over_limit = limit > 0 && total > limit;
     if (!is_over_limit && (total <= affordable || bytes <= MemoryReservation::kUncheckedBytes))
       return;
-    log::warning("net", "client {} uses {} bytes, {}: closed", client->address, bytes,
+    evict_client(server, *client, bytes,
                  is_over_limit ? "above maxmemory-clients" : "and the process is out of memory");
-    server.samples.clients_evicted.fetch_add(1);  // before the client can see that it is closed
-    client->kill();
-    server.clients.remove(client->id);
-    server.kick(*client);
     total -= bytes;
+  }
+}
+
+void StalledClients::tick(Server& server) {
+  constexpr uint64_t kFloorBytes = 64 << 20, kLittleBytes = 16 << 10;
+  const std::map<uint64_t, uint64_t> before = std::exchange(sent_bytes_, {});
+  const Options& options = server.options.current();
+  const uint64_t limit = maxmemory_clients_bytes(options);
+  if (limit == 0 || options.is_written("maxmemory-clients")) return;
+  std::vector<std::pair<uint64_t, uint64_t>> stalled;  // bytes and id
+  uint64_t total = 0;
+  server.clients.each([&](const ClientInfo& client) {
+    const uint64_t bytes = client.output_bytes.load(std::memory_order_relaxed);
+    if (bytes < kLittleBytes || client.no_evict.load() || client.peer != ClientInfo::Peer::kNone)
+      return;
+    const uint64_t sent = sent_bytes_[client.id] = client.sent_bytes.get();
+    if (const auto last = before.find(client.id); last == before.end() || last->second != sent)
+      return;
+    stalled.emplace_back(bytes, client.id);
+    total += bytes;
+  });
+  std::ranges::sort(stalled, std::greater());
+  for (const auto& [bytes, id] : stalled) {
+    total -= bytes;
+    if (total <= std::max(limit, kFloorBytes)) return;
+    if (const std::shared_ptr<ClientInfo> client = server.clients.find(id))
+      evict_client(server, *client, bytes, "unread and above maxmemory-clients");
   }
 }
 

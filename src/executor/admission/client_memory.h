@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 
 #include "clients/session.h"
 #include "config/options.h"
@@ -36,12 +37,23 @@ inline size_t reply_bytes_max(const Session& session, const Options& options) {
 }
 
 // Returns maxmemory-clients in bytes, or 0 for no limit. A share of maxmemory is no limit while
-// there is none.
+// there is none. If the option is not written, this returns 0, and StalledClients enforces it.
 uint64_t client_memory_limit(const Options& options);
 
 // Enforces maxmemory-clients by disconnecting the clients that use the most memory until the total
 // is within the limit. It also disconnects those that use much if the process is about to run out
 // of memory. Any loop may call it. It runs about ten times a second.
 void limit_client_memory(Server& server);
+
+// Enforces a maxmemory-clients that is only implied. Nobody has asked for that limit, so it must
+// not break an application that works. It counts only the replies of clients that have stopped
+// reading, leaves out the largest of them, and has a floor. One loop.
+class StalledClients {
+ public:
+  void tick(Server& server);  // about ten times a second
+
+ private:
+  std::map<uint64_t, uint64_t> sent_bytes_;  // of each client that was owed much at the last tick
+};
 
 }  // namespace cobnut

@@ -14,6 +14,7 @@
 #include <optional>
 #include <vector>
 
+#include "executor/admission/client_memory.h"
 #include "executor/background/defrag_pace.h"
 #include "executor/background/rss_guard.h"
 #include "executor/background/shard_cron.h"
@@ -60,6 +61,7 @@ class BackgroundWork {
   Mailbox& loop_;
   DefragPace defrag_;
   SlicePace pace_;
+  StalledClients stalled_clients_;  // only the first loop uses it
   std::vector<ShardCron> tasks_;
   // The shards that are being defragmented. Those at the front get the available time first.
   std::list<ScheduledShard*> defragmenting_;

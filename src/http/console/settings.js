@@ -6,6 +6,7 @@ import {ask} from "./samples.js";
 
 const ORIGINS = {
   flag: "a flag",
+  implied: "implied by other settings",
   kept: "a command; kept",
   shared: "a command; shared by the group",
   runtime: "not kept: a restart undoes it",
