@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "config/flags.h"
+#include "config/implied.h"
 #include "config/map_fields.h"
 #include "config/option_table.h"
 #include "config/toml.h"
@@ -120,7 +121,9 @@ std::string reference_toml() {
       "not edit.\n"
       "# redis.conf files, command-line flags and CONFIG GET use the same names without the table: "
       "--port 7000.\n"
-      "# A flag overrides the file.\n";
+      "# A flag overrides the file. An option that others can imply is a comment here, since its "
+      "line "
+      "would win.\n";
   Bytes table;
   std::string doc;
   for (const Option& option : option_table()) {
@@ -134,6 +137,7 @@ std::string reference_toml() {
       wrap(out, "# ", doc);
     }
     if (!option.doc.empty()) wrap(out, "# ", allowed_and_when(option));
+    if (may_be_implied(option)) out += "# ";
     out += std::string(option.name) + " = " + toml_value(Options{}, option) + "\n";
   }
   add_reference_map(out);
