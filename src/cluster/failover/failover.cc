@@ -19,16 +19,21 @@ namespace cobnut::cluster {
 namespace {
 
 constexpr int64_t kPublishMs = 100;
-constexpr int64_t kOrderMs = 1000;     // A successor that has got the order has begun by then.
-constexpr int64_t kTellWaitMs = 1000;  // A shorter state is a normal step, and is not logged.
+constexpr int64_t kOrderMs = 1000;       // A successor that has got the order has begun by then.
+constexpr int64_t kTellWaitMs = 1000;    // A shorter state is a normal step, and is not logged.
+constexpr int64_t kWarnWaitMs = 60'000;  // Starting or restarting members takes less than this.
 
-// Follows a state, which is a text or empty. Returns true once, when it has lasted long enough.
-bool has_just_lasted(std::string& known, int64_t& began_ms, const std::string& state,
-                     int64_t now_ms) {
-  if (std::exchange(known, state) != state) began_ms = state.empty() ? kForever : now_ms;
-  if (began_ms > now_ms - kTellWaitMs) return false;
-  began_ms = kForever;
-  return true;
+void log_if_lasting(const BusContext& bus, LoggedState& state, const std::string& text) {
+  if (state.text != text) state = {text, bus.now_ms};
+  if (text.empty()) return;
+  const int64_t lasted_ms = bus.now_ms - state.began_ms;
+  if (state.times_logged == 0 && lasted_ms >= kTellWaitMs) {
+    state.times_logged++;
+    bus.note(text);
+  } else if (state.times_logged == 1 && lasted_ms >= kWarnWaitMs && !bus.is_loading) {
+    state.times_logged++;
+    bus.warn(state.text);
+  }
 }
 
 // Returns the replica that should take over, or nullptr if none can. An operator who names a
@@ -268,18 +273,17 @@ PeerReport Failover::own_report(const BusContext& bus) const {
   return report;
 }
 
-// Each state is logged once. Only the master logs differences, because it is the one to compare
-// with.
+// Only the master logs differences, because it is the one to compare with.
 void Failover::tell_operator(BusContext& bus, const std::string& waits_for) {
-  if (has_just_lasted(wait_, wait_began_ms_, waits_for, bus.now_ms)) bus.warn(wait_);
+  log_if_lasting(bus, wait_, waits_for);
   std::string differences;
   for (const Peer& peer : bus.failover.peers) {
     const std::string names = join(differences_of(bus, peer), ", ");
     if (!names.empty() && bus.myself().has_slots())
       differences += " " + peer.label() + " differs in " + names + ".";
   }
-  if (has_just_lasted(differences_, differences_began_ms_, differences, bus.now_ms))
-    bus.warn("A failover would change how the group behaves." + differences);
+  if (!differences.empty()) differences.insert(0, "A failover would change how the group behaves.");
+  log_if_lasting(bus, differences_, differences);
 }
 
 }  // namespace cobnut::cluster

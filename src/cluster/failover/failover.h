@@ -12,6 +12,13 @@
 
 namespace cobnut::cluster {
 
+// A state that the server log names as a notice, and again as a warning if it lasts.
+struct LoggedState {
+  std::string text;  // empty: there is nothing to log
+  int64_t began_ms = 0;
+  int times_logged = 0;
+};
+
 class Failover {
  public:
   // Takes each input, after the other rules have had it. Returns an admin request that this node
@@ -54,9 +61,7 @@ class Failover {
   bool was_failing_over_ = false;
   int64_t published_ms_ = kNever;
 
-  // -- These hold what the server log has said, or is about to say.
-  std::string wait_, differences_;
-  int64_t wait_began_ms_ = kForever, differences_began_ms_ = kForever;
+  LoggedState wait_, differences_;
 };
 
 }  // namespace cobnut::cluster

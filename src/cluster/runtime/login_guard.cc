@@ -156,8 +156,11 @@ void LoginGuard::report_call(const BusLogin& login, Bytes why, int64_t now_ms) {
   }
   const LoginHello& hello = login.hello();
   if (!may_warn(calls_, hello.entry + " " + text, now_ms)) return;
-  log::warning(is_group() ? "failover" : "cluster", "cannot log in to the bus at {}{}: {}",
-               hello.entry, as_user(hello), text);
+  // A node that stops closes the link without a fault.
+  const bool warns = login.fault() != LoginFault::kNone || why.starts_with("TLS");
+  log::at_level(warns ? log::Level::kWarning : log::Level::kNotice,
+                is_group() ? "failover" : "cluster", "cannot log in to the bus at {}{}: {}",
+                hello.entry, as_user(hello), text);
 }
 
 // ---- the callee

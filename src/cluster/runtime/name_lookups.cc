@@ -46,7 +46,7 @@ std::vector<input::LookedUp> NameLookups::take_results() {
       failed_.erase(lookup->seed.host);
       results.push_back({lookup->seed, std::move(*lookup->ips)});
     } else if (failed_.size() < kNodesMax && failed_.insert(lookup->seed.host).second) {
-      log::warning("cluster", "{}; this node keeps trying", lookup->ips.error());
+      log::info("cluster", "{}; this node keeps trying", lookup->ips.error());
     }
   }
   return results;

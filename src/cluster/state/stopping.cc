@@ -124,7 +124,7 @@ bool Stopping::awaits_link(const BusContext& bus) const {
 
 void Stopping::end(BusContext& bus) {
   if (bus.myself().has_slots() && bus.since(began_ms_) > 0)
-    bus.warn("No replica has taken over, so this node stops as a master");
+    bus.note("No replica has taken over, so this node stops as a master");
   bus.actions->may_stop = true;
   bus.actions->is_last_copy = is_last_copy(bus);
   *this = {};

@@ -78,7 +78,7 @@ void cmd_shutdown(Context& cx, Args args) {
   if (!flags->nosave && cx.server.slow_scripts.any()) return cx.reply.error(busy_error(cx.server));
   if (!flags->force && !aof_is_whole(cx.server)) return cx.reply.error(err::kShutdownFailed);
   Session& session = *cx.session;
-  log::warning("server", "client {} asked for a shutdown", session.info().address);
+  log::info("server", "client {} asked for a shutdown", session.info().address);
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
   cx.server.clients.count_blocked(1);
   cx.server.shutdown(*flags, [deferred, &session](bool ends) {

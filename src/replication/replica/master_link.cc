@@ -94,7 +94,7 @@ void MasterLink::tick(int64_t now_ms) {
   // The replica has stopped reading, so the master's silence is no timeout.
   if (stream_.is_full()) heard(now_ms);
   if (due_ms_ != 0 && now_ms >= due_ms_ && stage_ != Stage::kLoading) {
-    fail("it answers on the cluster bus again, but not on this connection");
+    fail("it answers on the cluster bus again, but not on this connection", log::Level::kNotice);
     retry_ms_ = now_ms;
     return;
   }
@@ -104,7 +104,7 @@ void MasterLink::tick(int64_t now_ms) {
     return;
   }
   if (stage_ == Stage::kConnecting) return;
-  if (listed_->is_killed()) return fail("CLIENT KILL");
+  if (listed_->is_killed()) return fail("CLIENT KILL", log::Level::kNotice);
   listed_->show_activity(heard_ms_);
   // While all keys are loaded, the master may have nothing to say.
   if (stage_ != Stage::kLoading && now_ms - heard_ms_ > options_.repl_timeout * 1000)
@@ -214,7 +214,7 @@ void MasterLink::connect() {
 
 void MasterLink::connected(Result<int> socket) {
   connecting_.reset();
-  if (!socket.ok()) return fail(socket.error());
+  if (!socket.ok()) return fail(socket.error(), log::Level::kNotice);
   tune_tcp(*socket, options_.tcp_keepalive);
   const std::shared_ptr<const TlsContext> tls = parts_.server.tls.get().replication;
   socket_ = PeerSocket::open(parts_.loop, with_tls_to(master_.host, *socket, tls), *this, {});
@@ -230,13 +230,13 @@ void MasterLink::connected(Result<int> socket) {
 
 void MasterLink::on_lost(const std::string& why) {
   socket_ = nullptr;
-  fail(why);
+  fail(why, why.starts_with("TLS") ? log::Level::kWarning : log::Level::kNotice);
 }
 
-void MasterLink::fail(const std::string& why) {
+void MasterLink::fail(const std::string& why, log::Level level) {
   errors_++;
-  log::warning("replication", "Connection with master lost: {}:{}: {}", master_.host, master_.port,
-               printable(why, 1024));
+  log::at_level(level, "replication", "Connection with master lost: {}:{}: {}", master_.host,
+                master_.port, printable(why, 1024));
   disconnect();
 }
 

@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "base/log.h"
 #include "config/options.h"
 #include "peer/connecting.h"
 #include "peer/peer_socket.h"
@@ -146,7 +147,8 @@ class MasterLink final : private PeerSocket::Owner {
   std::string host_to_dial() const;
   void connect();
   void connected(Result<int> socket);
-  void fail(const std::string& why);
+  // What any restart or handover of the master causes is only a notice.
+  void fail(const std::string& why, log::Level level = log::Level::kWarning);
   void disconnect();
   void refuse_unsupported(const std::string& why);
   void begin_handshake();

@@ -90,7 +90,8 @@ void MasterLink::answered(const std::string& line) {
         return ask(Stage::kPort);
       if (is("+") || is("-NOAUTH") || is("-NOPERM") || is("-ERR operation not permitted"))
         return ask(Stage::kAuth);
-      return fail("it answered PING with " + line);
+      return fail("it answered PING with " + line,
+                  is("-LOADING") ? log::Level::kNotice : log::Level::kWarning);
     case Stage::kAuth:
       if (is("+")) return ask(Stage::kPort);
       return fail("Unable to AUTH to MASTER: " + line);
@@ -184,7 +185,7 @@ void MasterLink::psync_answered(const std::string& line) {
     if (std::exchange(master_.takes_over, false)) home_.handed_over(true);
     begin_stream(parts_.applier.offset());
   } else if (line.starts_with("-NOMASTERLINK") || line.starts_with("-LOADING")) {
-    fail("it can't sync now: " + line);
+    fail("it can't sync now: " + line, log::Level::kNotice);
   } else if (line.starts_with('-')) {
     sync_id_.clear();
     sync_offset_ = 0;
