@@ -65,15 +65,16 @@ ReloadReport sort_edits(SettingValues& edits, const SettingValues& in_force) {
 }
 
 // An option without a line follows the others by itself, so a reload must not make it a written one.
-void leave_to_rules(const Configuration& adopted, const Configuration& newer,
-                    const SettingValues& edits, SettingValues& changes, ReloadReport& report) {
+void leave_to_rules(const Options& running, const Configuration& adopted,
+                    const Configuration& newer, const SettingValues& edits, SettingValues& changes,
+                    ReloadReport& report) {
   for (const auto& [name, value] : edits) {
     if (!newer.implies(name)) continue;
     if (adopted.entry(name)) {
       changes[name] = std::nullopt;
     } else {
       changes.erase(name);
-      std::erase(report.applied, name.shown());
+      if (running.is_written(name.name)) std::erase(report.applied, name.shown());
     }
   }
 }
@@ -239,7 +240,7 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
   SettingValues changes = edits;
   std::erase_if(changes,
                 [&](const auto& edit) { return edit.second == value_in(in_force, edit.first); });
-  leave_to_rules(adopted, *newer, edits, changes, report);
+  leave_to_rules(draft.options, adopted, *newer, edits, changes, report);
   Status applied = draft.take(changes, server_.users.rule_context(draft.options));
   if (applied.ok()) applied = put_into_force(server_, changes, asker.id);
   if (!applied.ok()) {
