@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "config/map_definition.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -266,6 +267,28 @@ std::string write_forgotten(const Forgotten& forgotten) {
   out.text(forgotten.id, kNodeIdBytes);
   out.number(forgotten.seconds);
   return out.finish();
+}
+
+std::vector<FollowedMap> read_followed_maps(Bytes data) {
+  std::vector<FollowedMap> maps;
+  while (data.size() >= 5 && maps.size() < kMapsMax) {
+    const uint64_t kind = take_number(data, 1);
+    const uint64_t length = take_number(data, 4);
+    if ((kind != 1 && kind != 2) || length > data.size()) break;
+    maps.push_back({std::string(data.substr(0, length)), kind == 2});
+    data.remove_prefix(length);
+  }
+  return maps;
+}
+
+std::string write_followed_maps(const std::vector<FollowedMap>& maps) {
+  std::string data;
+  for (const FollowedMap& map : maps) {
+    put_number(data, map.is_mirrored ? 2 : 1, 1);
+    put_number(data, map.name.size(), 4);
+    data += map.name;
+  }
+  return data;
 }
 
 }  // namespace cobnut::cluster

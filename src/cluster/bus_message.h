@@ -14,6 +14,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "server_state/cluster_view.h"
 
 namespace cobnut::cluster {
 
@@ -74,10 +75,11 @@ constexpr uint8_t kAll = kBalances | kBacked | kMigrates | kLeaves | kHasLeft;
 
 // Type 4 is never sent or read, because Redis 8 uses it for a secret and Valkey for an address.
 enum class ExtensionType : uint16_t {
-  kHostname = 0,      // a zero-terminated string
-  kNodeName = 1,      // a zero-terminated string
-  kForgotten = 2,     // the fields of struct Forgotten
-  kReplicaSetId = 3,  // 40 hex digits
+  kHostname = 0,           // a zero-terminated string
+  kNodeName = 1,           // a zero-terminated string
+  kForgotten = 2,          // the fields of struct Forgotten
+  kReplicaSetId = 3,       // 40 hex digits
+  kFollowedMaps = 0x4342,  // Only Cobnut nodes get it. See read_followed_maps().
 };
 
 struct Extension {
@@ -166,6 +168,11 @@ struct Forgotten {
 };
 std::optional<Forgotten> read_forgotten(Bytes data);
 std::string write_forgotten(const Forgotten& forgotten);
+
+// The body of the extension kFollowedMaps has for each map a u8 (1: follow, 2: mirror), a u32
+// length and the name. The list ends at the first entry that is not of this form.
+std::vector<FollowedMap> read_followed_maps(Bytes data);
+std::string write_followed_maps(const std::vector<FollowedMap>& maps);
 
 // Returns whether `id` consists of 40 lowercase hex digits. Redis 7.0 aborts on any other id.
 bool is_node_id(Bytes id);

@@ -116,6 +116,7 @@ void BusState::Parts::configure(const BusSettings& settings) {
   myself.set(node_flag::kNoFailover, bus.settings.replica_no_failover);
   myself.backup_count = std::min<int64_t>(bus.settings.backup_count, UINT8_MAX - 1);
   myself.zone = settings.zone;
+  myself.followed_maps = settings.followed_maps;
 }
 
 // No option can turn a node of a cluster into a member of a failover group while it runs.
@@ -132,6 +133,7 @@ void BusState::Parts::take(const BusSettings& settings) {
   configure(settings);
   const Node& after = bus.myself();
   bus.changed_view();
+  bus.announces |= before.followed_maps != after.followed_maps;
   if (before.address == after.address && before.hostname == after.hostname &&
       before.name == after.name && before.flags == after.flags &&
       before.backup_count == after.backup_count && before.zone == after.zone)
@@ -243,7 +245,8 @@ void BusState::Parts::take(const input::Received& received) {
   // renews its lease.
   const bool asks = message.type == MessageType::kPing || message.type == MessageType::kMeet;
   if (asks && bus.links.contains(link))
-    pong(bus, link, sender_takes_extensions(message), is_replaced_master(bus, message));
+    pong(bus, link, extensions_for(sender_takes_extensions(message), message.is_cobnut),
+         is_replaced_master(bus, message));
 }
 
 void BusState::Parts::take_header(Node& sender, const BusMessage& message) {
@@ -371,6 +374,7 @@ void BusState::Parts::settle_serving(action::Serve serve) {
   // A founder serves nothing until its first roster is settled (rule 5 of failover groups).
   ASSERT(!bus.failover.is_untried() || serve.until_ms == 0);
   serve.may_be_replaced = manual_.may_be_replaced();
+  serve.lacks_maps = lacks_followed_maps(bus);
   if (serve != serve_) bus.actions->serve = serve_ = serve;
 }
 

@@ -61,6 +61,7 @@ struct BusSettings {
   std::vector<Seed> seeds;
   FailoverSettings failover;
   uint64_t zone = 0;  // the checksum of availability-zone, or 0 if it is not set
+  std::vector<FollowedMap> followed_maps;         // only in a cluster
   uint16_t port = 0, bus_port = 0, tls_port = 0;  // the ports that are announced to other nodes
   bool has_tls = false, replicates_with_tls = false;
   int64_t node_timeout_ms = 15'000;
@@ -249,6 +250,7 @@ struct Serve {
   bool refuses_replicas = false;
   // A manual failover may have replaced this master, although it has its lease.
   bool may_be_replaced = false;
+  bool lacks_maps = false;  // Another master follows or mirrors a map, and this node does not.
   bool operator==(const Serve&) const = default;
 };
 struct Send {

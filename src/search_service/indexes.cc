@@ -14,10 +14,18 @@
 #include "search_service/covered_stores.h"
 #include "search_service/install.h"
 #include "search_service/synonym_record.h"
+#include "server_state/cluster.h"
 #include "server_state/stores.h"
 
 namespace cobnut::search_service {
 namespace {
+
+// Returns whether another master of the cluster has slots.
+bool shares_slots(const Server& server) {
+  if (!server.cluster.shows_slots()) return false;
+  const std::shared_ptr<const ClusterView> view = server.cluster.cluster->view();
+  return view->size > (view->myself().slots.empty() ? 0 : 1);
+}
 
 constexpr size_t kWarningBytesMax = 2000;  // No further warning is added to so long a text.
 
@@ -150,8 +158,11 @@ void Indexes::begin_again() {
 
 void Indexes::note_flush(Flusher flusher, Effects* effects) {
   catalog_.refresh(effects);
+  const bool is_of_client = flusher == Flusher::kClient;
+  const bool is_partial = is_of_client && shares_slots(server_);
+  if (is_partial) flush_mark.set(catalog_.digest());
   for (const auto& [name, entry] : IndexCatalog::Entries(catalog_.entries())) {
-    const bool goes = flusher == Flusher::kClient || entry.version == CatalogEntry::kFromRedis;
+    const bool goes = is_of_client ? !is_partial : entry.version == CatalogEntry::kFromRedis;
     if (goes && !entry.is_tombstone()) catalog_.drop(name);
   }
   catalog_.missing().remove_all();

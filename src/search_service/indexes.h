@@ -13,6 +13,7 @@
 #include "search/text/synonyms.h"
 #include "search_service/cluster/links.h"
 #include "search_service/cursors.h"
+#include "search_service/flush_mark.h"
 #include "search_service/index_catalog.h"
 #include "search_service/live_index.h"
 #include "search_service/prefix_table.h"
@@ -118,6 +119,8 @@ class Indexes final : public SearchIndexes, private ChangeListener {
   PrivateSnapshots private_snapshots{server_};
   // The role epoch in which this master last pulled the catalog.
   std::atomic<uint64_t> pulled_epoch{UINT64_MAX};
+  std::atomic<int64_t> pulled_ms{0};  // the monotonic time at which that pull began
+  FlushMark flush_mark;
   Workers workers;  // last, since its threads use the others
 };
 

@@ -12,6 +12,9 @@ inline constexpr Bytes kClusterDown = "CLUSTERDOWN The cluster is down";
 inline constexpr Bytes kClusterOnlyReads =
     "CLUSTERDOWN The cluster is down and only accepts read commands";
 inline constexpr Bytes kTryAgain = "TRYAGAIN Multiple keys request during rehashing of slot";
+inline constexpr Bytes kSplitSlot =
+    "TRYAGAIN Another node still has keys of this slot: move them here, or give them up with "
+    "CLUSTER SETSLOT slot NODE and the id of this node";
 inline constexpr Bytes kAwaitsFence =
     "TRYAGAIN This new master has not reached its stores yet: see MAP.STORE";
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "server_state/key_moves.h"
 #include "shard/slot_states.h"
 
 namespace cobnut {
@@ -42,12 +43,20 @@ struct ClusterState {
   // -- any thread
   // A member of a failover group is down in the states kForming, kNoMajority and kRemoved.
   std::atomic<bool> is_down{true};
+  // While there is a doubt, no request takes the fast path of the slot check. kDown copies is_down.
+  enum Doubt : uint8_t { kDown = 1, kLacksMaps = 2 };
+  std::atomic<uint8_t> doubts{kDown};
+  bool has_doubt(Doubt doubt) const { return (doubts.load() & doubt) != 0; }
+  void set_doubt(Doubt doubt, bool on) {
+    on ? doubts.fetch_or(doubt) : doubts.fetch_and(static_cast<uint8_t>(~doubt));
+  }
   std::atomic<NodeReadiness> readiness{NodeReadiness::kJoining};
   // The lease: until this time no other node can have taken over this master's slots (I24).
   std::atomic<int64_t> serves_until_ms{INT64_MAX};  // monotonic
   // How often a slot was lost, or the cluster went down, after the lease had run out.
   std::atomic<uint32_t> lease_losses{0};
   std::atomic<uint32_t> key_losses{0};  // how often a slot has left while it had keys here
+  KeyMoves key_moves;
   SlotStates slots;
   std::vector<SlotUse> use;  // by slot
 

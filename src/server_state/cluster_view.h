@@ -40,6 +40,20 @@ inline uint16_t client_port(uint16_t plain_port, uint16_t tls_port, bool tls) {
   return (tls && tls_port != 0) || plain_port == 0 ? tls_port : plain_port;
 }
 
+// A map that follows its store.
+struct FollowedMap {
+  std::string name;
+  bool is_mirrored = false;
+
+  bool operator==(const FollowedMap&) const = default;
+  // Whether a node with these maps does at least as much for this one.
+  bool is_among(const std::vector<FollowedMap>& maps) const {
+    for (const FollowedMap& map : maps)
+      if (map.name == name) return map.is_mirrored || !is_mirrored;
+    return false;
+  }
+};
+
 struct NodeView {
   std::string id;
   std::string master_id;       // empty: it is a master, or its master is not known
@@ -55,6 +69,7 @@ struct NodeView {
   uint64_t offset = 0;                             // in the replication stream
   size_t failure_reports = 0;
   std::vector<SlotRange> slots;  // ascending
+  std::vector<FollowedMap> followed_maps;
 
   bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
   uint16_t port_for(bool tls) const { return client_port(port, tls_port, tls); }

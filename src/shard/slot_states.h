@@ -38,9 +38,13 @@ class SlotStates {
   bool is_throttled(uint32_t slot) const { return throttled_[slot].load(); }
   void set_throttled(uint32_t slot, bool throttled) { throttled_[slot].store(throttled); }
 
+  // A slot is split while it is no longer open, but another node may still have keys of it (I62).
+  bool is_split(uint32_t slot) const { return split_[slot].load(); }
+  void set_split(uint32_t slot, bool split) { split_[slot].store(split); }
+
  private:
   std::array<std::atomic<SlotState>, kSlots> states_{};
-  std::array<std::atomic<bool>, kSlots> closed_{}, throttled_{};
+  std::array<std::atomic<bool>, kSlots> closed_{}, throttled_{}, split_{};
 };
 
 }  // namespace cobnut

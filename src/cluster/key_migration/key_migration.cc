@@ -84,15 +84,19 @@ class Transfer {
     if (!has_some()) return {false, error_};
     if (!await_stores() || !connect()) return {true, error_};
     if (!migration_.copies) leave_rows_to_target();
+    const bool disturbs_queries = moves_ordinary_keys();
+    if (disturbs_queries) yield_to_queries();
     close_slots(true);
     // A script that began before the slots closed may still use any key (I23).
     sequencer().await_running_scripts();
     const bool is_drained = drain_outbox();
+    if (disturbs_queries) server_.cluster.key_moves.begin_sending();
     for (const auto& [shard, keys] : wanted_) {
       if (is_drained) send(shard, keys);
     }
     for (const auto& [shard, keys] : stored_) remove(shard, keys);
     for (const auto& [shard, keys] : in_doubt_) remove(shard, rows_among(shard, keys));
+    if (disturbs_queries) server_.cluster.key_moves.end_sending();
     close_slots(false);
     server_.resume_clients();
     return {true, error_};
@@ -151,6 +155,28 @@ class Transfer {
       });
     }
     if (was_held) await_mirror_queries(server_, monotonic_clock_ms() + kQueriesMostMs);
+  }
+
+  // Returns whether a node of a cluster moves other keys than rows of mirrors (X14).
+  bool moves_ordinary_keys() {
+    if (!server_.cluster.shows_slots()) return false;
+    if (!server_.write_guards.has(WriteGuard::kStores)) return true;
+    bool has_one = false;
+    for (const auto& [shard, keys] : wanted_) {
+      with_shard(server_, shard, [&, &keys = keys] {
+        for (const Key& key : keys) {
+          const Store* const store = server_.maps.store_of_key(migration_.db, key.bytes);
+          has_one |= store == nullptr || store->mirror == nullptr;
+        }
+      });
+    }
+    return has_one;
+  }
+
+  void yield_to_queries() {
+    const int64_t until_ms = monotonic_clock_ms() + KeyMoves::kPauseMostMs;
+    while (server_.cluster.key_moves.is_paused() && monotonic_clock_ms() < until_ms)
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
 
   // Waits until the stores have all writes to these keys, because the target may write to a store

@@ -58,6 +58,17 @@ bool KeyMigrator::has_strays() {
   return !strays_.empty();
 }
 
+void KeyMigrator::note_setslot(const admin_request::SetSlot& request) {
+  const MutexLock lock(mutex_);
+  if (request.how == admin_request::SetSlot::How::kStable && !wake().ok()) return;
+  if (splits_.note(request)) worker_.wake();
+}
+
+// A look that is due comes before the queue, and a migration without keys does nothing.
+void KeyMigrator::after_looks(std::function<void()> done) {
+  submit({}, [done = std::move(done)](const KeyMigrationResult&) { done(); });
+}
+
 void KeyMigrator::count_closed(bool closes) {
   const MutexLock lock(mutex_);
   closings_ += closes ? 1 : -1;
@@ -76,7 +87,13 @@ void KeyMigrator::end() {
 void KeyMigrator::work() {
   MutexLock lock(mutex_);
   while (!worker_.is_stopping() || !queue_.empty()) {
-    if (!worker_.is_stopping() && !strays_.empty() && monotonic_clock_ms() >= strays_due_ms_) {
+    const int64_t look_in_ms = splits_.due_ms() - monotonic_clock_ms();
+    if (!worker_.is_stopping() && look_in_ms <= 0) {
+      lock.unlock();
+      splits_.look();
+      lock.lock();
+    } else if (!worker_.is_stopping() && !strays_.empty() &&
+               monotonic_clock_ms() >= strays_due_ms_) {
       lock.unlock();
       retry_strays();
       lock.lock();
@@ -90,7 +107,7 @@ void KeyMigrator::work() {
       lock.lock();
     } else {
       lock.unlock();
-      worker_.wait_for(std::chrono::milliseconds(kMigratorTickMs));
+      worker_.wait_for(std::chrono::milliseconds(std::min(look_in_ms, kMigratorTickMs)));
       drop_links();
       lock.lock();
     }

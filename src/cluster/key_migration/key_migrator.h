@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "base/worker.h"
 #include "cluster/key_migration/key_migration.h"
+#include "cluster/key_migration/split_slots.h"
 #include "config/options.h"
 #include "peer/blocking_link.h"
 
@@ -33,6 +34,11 @@ class KeyMigrator {
   // loop may call it (I21).
   void send_strays(uint16_t slot);
   bool has_strays();
+
+  // SETSLOT may split a slot, or end that. REQUIRES: as SplitSlots::note()
+  void note_setslot(const admin_request::SetSlot& request);
+  // Calls `done` on any thread, once the slots that were just split have had their first look.
+  void after_looks(std::function<void()> done);
 
   // Counts that a key or slot migration has closed or reopened its slots. Commands check for closed
   // slots only while the count is above 0.
@@ -54,6 +60,7 @@ class KeyMigrator {
   Server& server_;
   std::atomic<size_t> link_count_{0};
   Worker worker_;
+  SplitSlots splits_{server_, [this] { return worker_.is_stopping(); }};
 
   Mutex mutex_;
   std::deque<std::pair<KeyMigration, Done>> queue_ GUARDED_BY(mutex_);

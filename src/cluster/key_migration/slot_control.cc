@@ -142,6 +142,7 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   // The assignments below are ordered so that no loop sees a state in which it would serve more
   // than before or after the change.
   if (goes_down) count_lease_loss(server);
+  if (is_down) cluster.set_doubt(ClusterState::kDown, true);
   if (is_down) cluster.is_down.store(true);
   // Replicator::judge() ends this pause.
   if (is_down && cluster.group != nullptr) server.pauses.begin(PauseReason::kStaleData);
@@ -152,6 +153,7 @@ void set_serving(Server& server, bool is_down, int64_t until_ms) {
   if (server.pauses.has(PauseReason::kLeaseLapsed) != lapsed)
     server.pauses.set(PauseReason::kLeaseLapsed, lapsed);
   if (!is_down) cluster.is_down.store(false);
+  if (!is_down) cluster.set_doubt(ClusterState::kDown, false);
   if ((now_ms >= before_ms && (goes_down || !lapsed)) || (goes_down && lapsed))
     server.resume_clients();
   if (!goes_down) return;

@@ -12,6 +12,7 @@
 #include "config/option_table.h"
 #include "peer/login.h"
 #include "rdb/crc64.h"
+#include "server_state/lacked_maps.h"
 
 namespace cobnut::cluster {
 namespace {
@@ -82,6 +83,8 @@ BusSettings settings_of(const Options& options, int64_t bus_port) {
           .seeds = std::move(*seeds),
           .failover = failover_settings_of(options),
           .zone = rdb::crc64(0, options.availability_zone),
+          .followed_maps =
+              options.cluster_enabled ? followed_maps_of(options) : std::vector<FollowedMap>(),
           .port = announced(options.cluster_announce_port, options.port),
           .bus_port = announced(options.cluster_announce_bus_port, bus_port),
           .tls_port = announced(options.cluster_announce_tls_port, options.tls_port),

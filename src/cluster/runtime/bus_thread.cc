@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "cluster/key_migration/key_migrator.h"
 #include "cluster/key_migration/slot_control.h"
 #include "executor/locks/shard_guard.h"
 #include "replication/replicator.h"
@@ -229,6 +230,8 @@ void BusThread::close_links(const std::function<bool(const BusStats::Link&)>& is
 
 void BusThread::begin_request(AdminRequest request, Done done, Effects* effects) {
   local_.note_keys(request);
+  if (const auto* const set = std::get_if<admin_request::SetSlot>(&request))
+    server_.cluster.migrator->note_setslot(*set);
   state_.administer(std::move(request), std::move(done));
   tell_shards(effects);
 }
@@ -237,6 +240,7 @@ void BusThread::tell_shards(Effects* effects) {
   ASSERT(server_.shards.are_all_held());  // slot states change only with their shard held (I22)
   LocalChange change = state_.begin_change();
   slot_migrator_.amend(change.slots);
+  amend_split_slots(server_, change.slots);
   if (change.role) copy_.change_role(*change.role);
   local_.begin_change(change, effects);
   if (change.slot_record) {
@@ -398,6 +402,7 @@ void BusThread::tell_others(const Actions& actions, const Status& saved) {
   if (actions.serve) {
     refuses_replicas_.store(actions.serve->refuses_replicas);
     may_be_replaced_.store(actions.serve->may_be_replaced);
+    server_.cluster.set_doubt(ClusterState::kLacksMaps, actions.serve->lacks_maps);
     set_serving(server_, actions.serve->is_down, actions.serve->until_ms);
     has_set_serving_.store(true);
   }

@@ -145,6 +145,10 @@ Result<std::vector<MigrationRecord>> MigrationManager::admit_exports(
     const std::vector<ExportRequest>& requests, const std::vector<std::string>& names) {
   const std::shared_ptr<const ClusterView> view = context_.host.view();
   RETURN_IF_ERROR(check_exports(*view, requests));
+  for (const ExportRequest& request : requests) {  // A split slot is not open in the view (I62).
+    if (context_.host.in_state(slots_in(request.ranges), SlotState::kMigrating).any())
+      return Error{"Slots are being manually migrated"};
+  }
   if (!context_.host.leads(context_.host.role_epoch())) return Error{kMayLackKeys};
   std::vector<MigrationRecord> records;
   std::vector<MigrationStatus::Entry> entries;

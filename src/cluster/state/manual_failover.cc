@@ -11,7 +11,7 @@ constexpr int64_t kCatchUpTickMs = 2;  // the clients of the master wait meanwhi
 void tell_replicas(BusContext& bus) {
   for (const auto& node : bus.members.others())
     if (node->master == &bus.myself() && node->is_connected)
-      pong(bus, node->outbound, node->takes_extensions);
+      pong(bus, node->outbound, extensions_for(*node));
 }
 
 }  // namespace

@@ -221,8 +221,21 @@ void take_extensions(BusContext& bus, Node& sender, const BusMessage& message) {
   sender.replica_set = NodeId(replica_set);
   const Bytes name = extension_text(message, ExtensionType::kNodeName);
   if (is_name_text(name)) update_text(bus, sender.name, name);
-  for (const Extension& extension : message.extensions)
+  std::vector<FollowedMap> maps;
+  for (const Extension& extension : message.extensions) {
     if (extension.type == ExtensionType::kForgotten) take_ban(bus, sender, extension.data);
+    if (extension.type == ExtensionType::kFollowedMaps) maps = read_followed_maps(extension.data);
+  }
+  if (std::exchange(sender.followed_maps, maps) != maps) bus.changed_view();
+}
+
+bool lacks_followed_maps(const BusContext& bus) {
+  const auto is_lacked = [&](const FollowedMap& map) {
+    return !map.is_among(bus.myself().followed_maps);
+  };
+  return std::ranges::any_of(bus.members.others(), [&](const auto& node) {
+    return node->has_slots() && std::ranges::any_of(node->followed_maps, is_lacked);
+  });
 }
 
 // Redis 7.0 sets the flag only together with a hostname, and never sends a replica set's id.

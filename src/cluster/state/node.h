@@ -79,6 +79,7 @@ struct Node {
   // counts. Redis 7.0 sends none, so its replica sets go by the id of their first master.
   NodeId replica_set = id;
   std::string hostname, name;
+  std::vector<FollowedMap> followed_maps;
 
   bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
   void set(uint16_t flag, bool on) { flags = on ? flags | flag : flags & ~flag; }

@@ -1,5 +1,6 @@
 #include "cluster/state/sending.h"
 
+#include <map>
 #include <memory>
 
 namespace cobnut::cluster {
@@ -64,7 +65,7 @@ std::vector<Gossip> choose_gossip(BusContext& bus, size_t at_least) {
 
 Bytes with_zero(const std::string& text) { return {text.c_str(), text.size() + 1}; }
 
-Frame heartbeat(BusContext& bus, MessageType type, bool with_extensions, size_t gossip_min,
+Frame heartbeat(BusContext& bus, MessageType type, Extensions known, size_t gossip_min,
                 bool disowns = false) {
   const Node& myself = bus.myself();
   BusMessage message = own_message(bus, type);
@@ -73,7 +74,7 @@ Frame heartbeat(BusContext& bus, MessageType type, bool with_extensions, size_t 
   std::vector<Extension>& extensions = message.extensions;
   if (!myself.hostname.empty())
     extensions.push_back({ExtensionType::kHostname, with_zero(myself.hostname)});
-  if (!with_extensions) return frame_of(message);
+  if (known == Extensions::kOfRedis7) return frame_of(message);
 
   if (!myself.name.empty())
     extensions.push_back({ExtensionType::kNodeName, with_zero(myself.name)});
@@ -84,6 +85,9 @@ Frame heartbeat(BusContext& bus, MessageType type, bool with_extensions, size_t 
   }
   for (const std::string& ban : bans) extensions.push_back({ExtensionType::kForgotten, ban});
   extensions.push_back({ExtensionType::kReplicaSetId, myself.head().replica_set.bytes()});
+  const std::string maps = write_followed_maps(myself.followed_maps);
+  if (known == Extensions::kOfCobnut && !maps.empty())
+    extensions.push_back({ExtensionType::kFollowedMaps, maps});
   return frame_of(message);
 }
 
@@ -143,20 +147,24 @@ void ping(BusContext& bus, Node& node) {
       !node.knows_us && node.answered_ping_ms - node.added_ms > bus.handshake_timeout_ms();
   const MessageType type =
       node.has(node_flag::kToBeMet) || has_missed_us ? MessageType::kMeet : MessageType::kPing;
-  post(bus, node.outbound, type, heartbeat(bus, type, node.takes_extensions, kGossipMin));
+  post(bus, node.outbound, type, heartbeat(bus, type, extensions_for(node), kGossipMin));
 }
 
-void pong(BusContext& bus, LinkId link, bool with_extensions, bool disowns) {
+void pong(BusContext& bus, LinkId link, Extensions known, bool disowns) {
   post(bus, link, MessageType::kPong,
-       heartbeat(bus, MessageType::kPong, with_extensions, kGossipMin, disowns));
+       heartbeat(bus, MessageType::kPong, known, kGossipMin, disowns));
 }
 
 void pong_to_all(BusContext& bus) {
-  Frame plain, extended;
+  std::map<Extensions, Frame> frames;
   for (const auto& node : bus.members.others()) {
     if (!is_listening(*node)) continue;
-    Frame& frame = node->takes_extensions ? extended : plain;
-    if (!frame) frame = heartbeat(bus, MessageType::kPong, node->takes_extensions, kNewsGossipMin);
+    // Without such maps, Cobnut nodes get the same frame as the others.
+    const Extensions known = bus.myself().followed_maps.empty()
+                                 ? extensions_for(node->takes_extensions, false)
+                                 : extensions_for(*node);
+    Frame& frame = frames[known];
+    if (!frame) frame = heartbeat(bus, MessageType::kPong, known, kNewsGossipMin);
     post(bus, node->outbound, MessageType::kPong, frame);
   }
 }

@@ -23,7 +23,8 @@ NodeView node_view(const BusContext& bus, const Node& node) {
           .pong_received_ms = bus.to_unix_ms(node.pong_ms),
           .config_epoch = node.head().config_epoch,
           .offset = is_myself ? bus.replication.offset : node.offset,
-          .failure_reports = node.reports.size()};
+          .failure_reports = node.reports.size(),
+          .followed_maps = node.followed_maps};
 }
 
 void save_backups(const BusContext& bus, ClusterView& view) {

@@ -4,6 +4,7 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "cluster/key_migration/key_migrator.h"
 #include "command_api/arguments.h"
 #include "commands/cluster/slot_commands.h"
 #include "config/option_checks.h"
@@ -40,13 +41,20 @@ void submit_to_bus(Context& cx, Args args, AdminRequest request) {
   }
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
   const bool is_recorded = changes_slot_record(request) && cx.server.backups.gates_replies.load();
-  cluster.submit(std::move(request), [=](const Cluster::Answer& answer) {
-    deferred->post([=](Reply& reply) {
-      if (is_recorded && !answer.is_error)
-        need_all_changes(deferred->session(), deferred->home().server);
-      reply_answer(reply, answer);
-    });
-  });
+  const auto* const set = std::get_if<admin_request::SetSlot>(&request);
+  const std::optional<uint16_t> slot = set != nullptr ? std::optional(set->slot) : std::nullopt;
+  cluster.submit(
+      std::move(request), [=, &state = cx.server.cluster](const Cluster::Answer& answer) {
+        const auto post_reply = [=] {
+          deferred->post([=](Reply& reply) {
+            if (is_recorded && !answer.is_error)
+              need_all_changes(deferred->session(), deferred->home().server);
+            reply_answer(reply, answer);
+          });
+        };
+        // A slot that no other node has keys of is fully served when the operator gets this reply.
+        slot&& state.slots.is_split(*slot) ? state.migrator->after_looks(post_reply) : post_reply();
+      });
 }
 
 namespace {

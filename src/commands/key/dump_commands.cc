@@ -105,7 +105,10 @@ void cmd_restore(Context& cx, Args args) {
   }
   if (loaded.is_extended_stream) cx.server.replication.note_extended_stream();
   ModeScope as_migrated(Keyspace::kWithoutMapTtl);
-  if (cx.spec.flags & kAsking) as_migrated.add(keyspace);
+  if (cx.spec.flags & kAsking) {
+    as_migrated.add(keyspace);
+    cx.server.cluster.key_moves.note_move();  // X14
+  }
   if (!written(cx, cx.keys.put(key, old, loaded.value, expiry_ms, Event::kRestore))) return;
   loaded.stored();
   if (loaded.trailer == rdb::kMapTtlAux) keyspace.set_map_ttl(cx.keys.db(), key, true);

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "command_api/changes/effects.h"
 #include "executor/admission/client_memory.h"
+#include "executor/mirror/mirror_slots.h"
 #include "executor/waits/key_waits.h"
 #include "server_state/stores.h"
 
@@ -36,6 +37,8 @@ bool MapTask::is_admitted() {
 
 void MapTask::call_for_each_key(KeyScan::Plan plan,
                                 const std::function<bool(const ScannedKey&)>& visit) {
+  refuse_open_slots();
+  if (!ok()) return;
   if (!slots_at_start_.all()) {
     plan.chooses = [this, chooses = plan.chooses](int db, Bytes key, const Entry& entry) {
       return chooses(db, key, entry) && slots_at_start_[key_slot(key)];
@@ -129,6 +132,15 @@ bool MapTask::serves(uint32_t slot) const {
   if (!server.cluster.shows_slots()) return true;
   const SlotState state = server.cluster.slots.state(slot);
   return is_owned(state) || state == SlotState::kOfMaster;
+}
+
+// Neither node of an open slot knows which of its keys the other one visits.
+void MapTask::refuse_open_slots() {
+  if (!server.cluster.shows_slots()) return;
+  for (uint32_t slot = 0; slot < kSlots; slot++) {
+    if (is_open_slot(server.cluster.slots.state(slot)))
+      return fail(formatted("ERR slot {} is open: finish its migration first", slot));
+  }
 }
 
 // The keys of such a slot may have gone before the scan came to them.

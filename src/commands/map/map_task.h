@@ -1,9 +1,9 @@
 // The task of MAP.CLEAR and MAP.FCALL, which run one request for each key. So records, WATCH,
 // blocked clients, stores and BGSAVE see nothing new.
 //
-// In a cluster it keeps to the slots that the node served at its start. The first error ends it
-// between two keys. So do a lost slot and a client that disconnects. Its reply then says how many
-// keys were done. Owner: the loop of the client.
+// In a cluster it keeps to the slots that the node served at its start, and does not start while a
+// slot is open. The first error ends it between two keys. So do a lost slot and a client that
+// disconnects. Its reply then says how many keys were done. Owner: the loop of the client.
 #pragma once
 
 #include <bitset>
@@ -39,6 +39,7 @@ class MapTask : public Task {
   void await_stores();
   void end_key();
   bool serves(uint32_t slot) const;
+  void refuse_open_slots();
   void check_slots(const Keyspace& keyspace);
 
   std::bitset<kSlots> slots_at_start_;

@@ -11,6 +11,7 @@
 #include "server_state/cluster_errors.h"
 #include "server_state/failover_errors.h"
 #include "server_state/failover_group.h"
+#include "server_state/lacked_maps.h"
 #include "server_state/stores.h"
 
 namespace cobnut {
@@ -81,6 +82,7 @@ enum class Routing : uint8_t {
   kDown,
   kOnlyReads,
   kTryAgain,
+  kSplit,
   kAwaitsFence,
   kAsk,
   kMoved
@@ -92,13 +94,15 @@ Routing routing_while_down(const Options& options, const SlotNeeds& needs) {
   return needs.writes ? Routing::kOnlyReads : Routing::kRuns;
 }
 
-Routing fate_while_moving(const AdmissionRequest& attempt, SlotState state) {
+Routing fate_while_moving(const AdmissionRequest& attempt, uint32_t slot, SlotState state) {
   if (attempt.request.spec->flags & kMigrates) return Routing::kRuns;
   const bool imports = state == SlotState::kImporting;
   if (imports && !attempt.client.asking && !(attempt.flags() & kAsking)) return Routing::kMoved;
   const Presence presence = presence_of(attempt);
   if (!presence.lacks_some) return Routing::kRuns;
   if (imports) return presence.names_several ? Routing::kTryAgain : Routing::kRuns;
+  if (attempt.server.cluster.slots.is_split(slot))
+    return (attempt.flags() & kAsking) ? Routing::kRuns : Routing::kSplit;
   if (presence.has_some) return Routing::kTryAgain;
   // A batch of this master's predecessor could still land after a write at the target.
   return presence.has_rows && attempt.server.stores.awaits_fence() ? Routing::kAwaitsFence
@@ -114,7 +118,7 @@ Routing fate_of(const AdmissionRequest& attempt, const SlotNeeds& needs, bool is
   const SlotState state = attempt.server.cluster.slots.state(needs.slot);
   if (state == SlotState::kServed) return Routing::kRuns;
   if (state == SlotState::kElsewhere) return Routing::kMoved;
-  if (state != SlotState::kOfMaster) return fate_while_moving(attempt, state);
+  if (state != SlotState::kOfMaster) return fate_while_moving(attempt, needs.slot, state);
   const bool takes_replica = attempt.client.reads_replica || !needs.has_keys;
   return takes_replica && !needs.writes ? Routing::kRuns : Routing::kMoved;
 }
@@ -135,6 +139,7 @@ std::string client_error(Routing routing, uint32_t slot, const ClusterView& view
       return "ASK" + place_of(slot, view.nodes[open->node], type, tls);
   }
   if (routing == Routing::kAwaitsFence) return std::string(err::kAwaitsFence);
+  if (routing == Routing::kSplit) return std::string(err::kSplitSlot);
   if (routing == Routing::kCrossSlot) return std::string(err::kCrossSlot);
   if (routing == Routing::kDown) return std::string(err::kClusterDown);
   return std::string(routing == Routing::kOnlyReads ? err::kClusterOnlyReads : err::kTryAgain);
@@ -146,7 +151,7 @@ std::string script_error(Routing routing, const CommandSpec& spec) {
   if (routing == Routing::kCrossSlot)
     return "ERR Command '" + name +
            "' in script attempted to access keys that don't hash to the same slot";
-  if (routing == Routing::kTryAgain)
+  if (routing == Routing::kTryAgain || routing == Routing::kSplit)
     return "ERR Unable to execute command '" + name +
            "' in script because undeclared keys were accessed during rehashing of the slot";
   if (routing == Routing::kDown) return std::string(err::kScriptClusterDown);
@@ -160,13 +165,36 @@ Bytes keep_to_one_slot(const ScriptRights& script, uint32_t slot) {
   return *script.slot == slot ? Bytes() : err::kScriptCrossSlot;
 }
 
+// A map with a longer name takes its keys out of this one. Slots may migrate in any case.
+bool uses_map(const AdmissionRequest& attempt, const FollowedMap& followed) {
+  if (attempt.flags() & (kAsking | kMigrates)) return false;
+  const Bytes prefix = prefix_of_map(followed.name);
+  bool uses = false;
+  for_each_access(attempt, [&](const KeyAccess& access) {
+    const auto takes_key = [&](const MapDefinition& map) {
+      const Bytes own = prefix_of_map(map.name);
+      return own.size() > prefix.size() && access.name().starts_with(own);
+    };
+    uses |= !(access.spec.flags & kPubsub) && !access.row_flags.has(KeyFlags::kNotKey) &&
+            access.name().starts_with(prefix) &&
+            std::ranges::none_of(attempt.server.options.current().maps, takes_key);
+  });
+  return uses;
+}
+
 std::string redirect_by_slot(const AdmissionRequest& attempt, bool is_down) {
   const SlotNeeds needs = needs_of(attempt);
   if (needs.slot == kNoSlot) return {};
   const bool in_script = attempt.script != nullptr;
   const Routing routing = fate_of(attempt, needs, is_down);
-  if (routing == Routing::kRuns)
+  if (routing == Routing::kRuns) {
+    if (attempt.server.cluster.has_doubt(ClusterState::kLacksMaps)) {
+      const auto is_used = [&](const FollowedMap& map) { return uses_map(attempt, map); };
+      if (std::string error = lacked_map_error(attempt.server, is_used); !error.empty())
+        return error;
+    }
     return std::string(in_script ? keep_to_one_slot(*attempt.script, needs.slot) : Bytes());
+  }
   const std::shared_ptr<const ClusterView> view = attempt.server.cluster.cluster->view();
   const NodeView* const owner = view->owner_of(needs.slot);
   // A slot that this node owns and does not serve is given away, and its target has not answered.

@@ -10,6 +10,8 @@
 //   the keys are in different slots        CROSSSLOT
 //   the cluster is down                    CLUSTERDOWN, unless an option allows the request
 //   kServed                                runs
+//   kMigrating and split                   runs if all keys are here, or for RESTORE-ASKING.
+//                                          Otherwise TRYAGAIN
 //   kMigrating or kImporting, for MIGRATE  runs
 //   kMigrating                             runs if all keys are here, TRYAGAIN if only some are,
 //                                          ASK if none is. A new master fences its stores before
@@ -17,6 +19,8 @@
 //   kImporting, after ASKING               runs, but TRYAGAIN if one of several keys is missing
 //   kOfMaster, with READONLY or channels   runs, unless it writes
 //   anything else                          MOVED
+//
+// A request that would run gets STORE if it uses a map of server_state/lacked_maps.h.
 //
 // Queueing after MULTI holds no shard, so it assumes that all keys are here. EXEC then looks them
 // up. Any loop may call these functions.
@@ -45,7 +49,7 @@ inline bool is_surely_served(const AdmissionRequest& attempt) {
   const ClusterState& cluster = attempt.server.cluster;
   return attempt.request.args.key_count() == 1 &&
          cluster.slots.state(slot_of(attempt.request.args.key().position)) == SlotState::kServed &&
-         !cluster.is_down.load();  // must be read before the lease (see set_serving())
+         cluster.doubts.load() == 0;  // must be read before the lease (see set_serving())
 }
 
 // Returns true if `error` has one of the error codes that redirect() produces.

@@ -10,10 +10,12 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/numbers.h"
 #include "search/explain/profiler.h"
 #include "search/run/prepared_query.h"
 #include "search_service/cluster/masters.h"
 #include "search_service/cluster/mirrors.h"
+#include "search_service/cluster/move_check.h"
 #include "search_service/cluster/own_answer.h"
 #include "search_service/cluster/slot_claims.h"
 #include "search_service/coordinator.h"
@@ -55,6 +57,7 @@ class ClusterCoordinator final : public Coordinator {
                    search::aggregation::PipelineRun& run);
 
   Masters masters_{task_};
+  MoveCheck moves_;
   bool tells_uses_ = true;
 };
 
@@ -75,6 +78,7 @@ void ClusterCoordinator::retry(const std::function<Status()>& attempt) {
 }
 
 Result<Masters::Answers> ClusterCoordinator::ask_whole(NodeRequest& request) {
+  moves_.begin_attempt(request);
   Result<Answers> answers = masters_.ask(request);
   if (!answers.ok()) return answers;
   const auto differs = [&](const NodeAnswer& answer) { return answer.digest != request.digest; };
@@ -85,6 +89,8 @@ Result<Masters::Answers> ClusterCoordinator::ask_whole(NodeRequest& request) {
   if (request.is_query()) masters_.check_mirrors(*answers);
   const Status covered = masters_.check_coverage(*answers);
   if (!covered.ok() && request.is_query()) settle_claims(*answers, request);
+  // A transaction holds all shards of the only master, so no key moves meanwhile.
+  if (task_.may_yield()) RETURN_IF_ERROR(moves_.check(request, *answers));
   RETURN_IF_ERROR(covered);
   return answers;
 }
@@ -93,14 +99,45 @@ Result<Masters::Answers> ClusterCoordinator::ask_whole(NodeRequest& request) {
 
 void ClusterCoordinator::pull_catalog() {
   const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
+  const int64_t began_ms = monotonic_clock_ms();
   retry([&] { return level_catalogs(NodeRequest::Kind::kMerge); });
+  task_.indexes.pulled_ms.store(began_ms);
   const bool stays_level = task_.ok() && !view->myself().slots.empty();
   task_.indexes.pulled_epoch.store(stays_level ? view->current_epoch : UINT64_MAX);
 }
 
+// After a flush here, the flushes of the other masters may yet drop the indexes.
 bool ClusterCoordinator::may_be_behind() const {
+  const Indexes& indexes = task_.indexes;
+  const std::optional<int64_t> flushed_ms =
+      indexes.flush_mark.flushed_ms(indexes.index_set()->digest);
+  if (flushed_ms && indexes.pulled_ms.load() <= *flushed_ms + FlushMark::kSpanMs) return true;
   const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
   return view->myself().slots.empty() || task_.indexes.pulled_epoch.load() != view->current_epoch;
+}
+
+bool were_all_flushed(const Masters::Answers& answers) {
+  int64_t youngest_ms = INT64_MAX, oldest_ms = 0;
+  for (const NodeAnswer& answer : answers) {
+    const int64_t age_ms = answer.tags.empty() ? -1 : parse_int(answer.tags[0]).value_or(-1);
+    if (age_ms < 0 || answer.digest != answers[0].digest) return false;
+    youngest_ms = std::min(youngest_ms, age_ms);
+    oldest_ms = std::max(oldest_ms, age_ms);
+  }
+  return !answers.empty() && oldest_ms - youngest_ms <= FlushMark::kSpanMs;
+}
+
+// Every node makes the same tombstones, and any later change of an index outranks them (X15).
+void add_tombstones(const std::vector<uint64_t>& flushed, EntriesByHash& all) {
+  for (const uint64_t hash : flushed) {
+    const auto found = all.find(hash);
+    const auto entry =
+        found != all.end() ? CatalogEntry::decode(found->second.second) : std::nullopt;
+    if (!entry || entry->is_tombstone()) continue;
+    EncodedEntry tombstone{found->second.first, CatalogEntry{entry->version + 1}.encode()};
+    const uint64_t own_hash = hash_of(tombstone);
+    all.emplace(own_hash, std::move(tombstone));
+  }
 }
 
 // Each master gets the entries that some other node has. A replica has to wait for its master's.
@@ -115,6 +152,7 @@ Status ClusterCoordinator::level_catalogs(NodeRequest::Kind merge_kind) {
   for (NodeAnswer& answer : *answers) {
     for (EncodedEntry& entry : answer.entries) std::swap(all[hash_of(entry)], entry);
   }
+  if (were_all_flushed(*answers)) add_tombstones(answers->front().hashes, all);
   NodeRequest to_masters{.kind = merge_kind}, to_myself{.kind = NodeRequest::Kind::kMerge};
   for (const auto& each : all) {
     const auto has_it = [&](const NodeAnswer& answer) {

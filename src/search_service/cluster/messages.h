@@ -73,10 +73,10 @@ struct NodeAnswer {
   std::vector<std::string> targets = {};  // the nodes to which MIGRATE takes keys of `slots`
 
   search::ResultRows rows = {};        // kFind
-  std::vector<std::string> tags = {};  // kListTags
+  std::vector<std::string> tags = {};  // kListTags. kCompare: the age of a FlushMark, in ms
   search::IndexStats stats = {};       // kReport, like `state`
   search::IndexState state = {};
-  // The answer to a query uses these two as mirrors.h says.
+  // The answer to a query uses these two as mirrors.h and move_check.h say.
   std::vector<uint64_t> hashes = {};       // kCompare: the hashes of the node's entries
   std::vector<EncodedEntry> entries = {};  // kCompare: those that the sender lacks
   // kAggregate. A target of MIGRATE gives none, since the source may count the same keys.

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/stable_hash.h"
 #include "search_service/cluster/mirrors.h"
+#include "search_service/cluster/move_check.h"
 #include "search_service/cluster/slot_claims.h"
 #include "search_service/coordinator.h"
 #include "search_service/covered_stores.h"
@@ -12,6 +13,7 @@
 #include "search_service/profiling.h"
 #include "server_state/cluster.h"
 #include "server_state/cluster_errors.h"
+#include "server_state/lacked_maps.h"
 
 namespace cobnut::search_service {
 namespace {
@@ -59,6 +61,19 @@ void compare_entries(SearchTask& task, const NodeRequest& request, NodeAnswer& a
     if (task.step()) entries.erase(hash);
   }
   for (auto& [hash, entry] : entries) answer.entries.push_back(std::move(entry));
+  if (const std::optional<int64_t> flushed_ms = task.indexes.flush_mark.flushed_ms(answer.digest))
+    answer.tags = {std::to_string(monotonic_clock_ms() - *flushed_ms)};
+}
+
+// The coordinator compares the mirrors (X12), so only maps that are merely followed count here.
+void refuse_lacked_maps(SearchTask& task, const search::Definition& definition) {
+  std::string error = lacked_map_error(task.server, [&](const FollowedMap& map) {
+    const Bytes keys = prefix_of_map(map.name);
+    return !map.is_mirrored && std::ranges::any_of(definition.prefixes, [&](Bytes prefix) {
+      return prefix.starts_with(keys) || keys.starts_with(prefix);
+    });
+  });
+  if (!error.empty()) task.fail(std::move(error));
 }
 
 void aggregate_part(SearchTask& task, const NodeRequest& request, const IndexPointer& index,
@@ -122,7 +137,8 @@ void carry_out(SearchTask& task, const NodeRequest& request, const IndexPointer&
 
 // The slots are noted before the snapshot is taken, so that has all keys that came with them.
 NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
-  const ClusterState& state = task.server.cluster;
+  ClusterState& state = task.server.cluster;
+  pause_moves(state.key_moves, request);
   const std::shared_ptr<const IndexSet> index_set = task.indexes.index_set();
   NodeAnswer answer{.digest = index_set->digest};
   if (request.is_about_index() && request.digest != answer.digest) return answer;
@@ -136,6 +152,7 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
   QueryGate gate(task);  // The same holds while a mirror is not whole.
   std::vector<StorePointer> stores;
   if (task.ok() && index != nullptr && request.is_query()) {
+    refuse_lacked_maps(task, index->definition());
     stores = covered_stores(task.server, index->definition());
     gate.pass(stores, QueryGate::NewSlots::kIgnored);  // IndexView waits for those that it counts.
     add_mirrors(stores, answer);
@@ -149,6 +166,7 @@ NodeAnswer own_answer(SearchTask& task, const NodeRequest& request) {
   const std::optional<NodeRequest> completed = with_own_synonyms(request, *index_set);
   carry_out(task, completed ? *completed : request, index, slots, answer);
   if (claims.has_lost_keys()) answer.slots.clear();
+  add_quiet_time(state.key_moves, request, answer);
   if (task.may_yield() && state.is_down.load()) task.fail(std::string(err::kClusterDown));
   return answer;
 }
