@@ -58,10 +58,9 @@ Result<ServerUrl> url_of_flag(Bytes text, const std::string& flag) {
   return url;
 }
 
-Result<std::shared_ptr<const TlsContext>> tls_of(const ServerUrl& url, const Options& options) {
+Result<std::shared_ptr<const TlsContext>> tls_of(const ServerUrl& url, const CommandLine& line) {
   if (!url.has_tls) return std::shared_ptr<const TlsContext>();
-  if (options.tls_ca_cert_file.empty() && options.tls_ca_cert_dir.empty())
-    return Error{"rediss:// needs --tls-ca-cert-file, the authority of the server's certificate"};
+  const Options& options = line.options;
   TlsSettings settings;
   settings.server = {"tls-", options.tls_cert_file, options.tls_key_file,
                      options.tls_key_file_pass};
@@ -73,6 +72,7 @@ Result<std::shared_ptr<const TlsContext>> tls_of(const ServerUrl& url, const Opt
   settings.ca_file = options.tls_ca_cert_file;
   settings.ca_directory = options.tls_ca_cert_dir;
   settings.only_connects = true;
+  settings.server_name = line.tls_host_name.empty() ? url.address.host : line.tls_host_name;
   return TlsContext::make(settings);
 }
 

@@ -11,7 +11,7 @@
 
 #include "base/clock.h"
 #include "cli/server_url.h"
-#include "config/options.h"
+#include "config/flags.h"
 #include "peer/blocking_link.h"
 
 namespace cobnut::cli {
@@ -56,8 +56,8 @@ class Link : public BlockingLink {
 // Parses the URL of this flag. If it has no password, it gets that of REDISCLI_AUTH.
 Result<ServerUrl> url_of_flag(Bytes text, const std::string& flag);
 
-// Returns the TLS settings for links to this URL, or nullptr for redis://.
-Result<std::shared_ptr<const TlsContext>> tls_of(const ServerUrl& url, const Options& options);
+// Returns the TLS settings for links to this URL, or nullptr for redis://. The links verify the host's name.
+Result<std::shared_ptr<const TlsContext>> tls_of(const ServerUrl& url, const CommandLine& line);
 
 // Splits a text such as "a=1,b=2", or the lines of INFO.
 using Fields = std::map<std::string, std::string>;

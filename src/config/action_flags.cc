@@ -93,6 +93,12 @@ RestoreFlags take_restore_flags(FlagTaker taker, bool restores) {
   return taken;
 }
 
+std::string take_tls_host_name(FlagTaker taker, Bytes url) {
+  std::string name = taker.value_of("tls-host-name");
+  taker.require(url.starts_with("rediss://"), "a URL with rediss://");
+  return name;
+}
+
 using CheckOutput = CheckFlags::Output;
 
 constexpr Bytes kTlsOptions[] = {
@@ -130,6 +136,7 @@ void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoade
       {"list-archive", kListArchive}, {"verify-archive", kVerifyArchive}, {"restore", kRestore}};
   FlagTaker taker{flags, loader.problems};
   line.restore = take_restore_flags(taker, std::ranges::count(flags, "restore", &Flag::name) > 0);
+  line.tls_host_name = take_tls_host_name(taker, line.restore.into);
   for (const auto& [name, action] : actions) {
     const auto given = std::ranges::find(flags, name, &Flag::name);
     if (given != flags.end() && given->values.size() > 1)
@@ -145,12 +152,13 @@ void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoade
   }
 }
 
-CheckFlags take_check_flags(std::vector<Flag>& flags, std::vector<std::string>& problems) {
+void take_check_flags(std::vector<Flag>& flags, CommandLine& line,
+                      std::vector<std::string>& problems) {
   FlagTaker taker{flags, problems};
   const auto given = std::ranges::find(flags, "check-redis", &Flag::name);
   if (given->values.size() > 1 || std::ranges::count(flags, "check-redis", &Flag::name) > 1)
     taker.refuse("check-redis", "takes one URL or dump file");
-  CheckFlags taken;
+  CheckFlags& taken = line.check;
   taken.source = taker.value_of("check-redis");
   taken.output = take_output(taker);
   taken.is_full_scan = taker.has("full-scan");
@@ -166,8 +174,8 @@ CheckFlags take_check_flags(std::vector<Flag>& flags, std::vector<std::string>& 
   taken.rate = taker.number_of("rate", 1).value_or(taken.rate);
   if (taken.output == CheckOutput::kConfig) taker.taken.emplace_back("--print-config");
   taker.require(!taken.is_file(), "a URL, and not a dump file");
+  line.tls_host_name = take_tls_host_name(taker, taken.source);
   refuse_other_options(taker, taken.source.starts_with("rediss://"));
-  return taken;
 }
 
 }  // namespace cobnut

@@ -19,6 +19,7 @@ struct Flag {
 void take_archive_flags(std::vector<Flag>& flags, CommandLine& line, ConfigLoader& loader);
 
 // Takes the flags of --check-redis, and leaves only the options of TLS. Others are problems.
-CheckFlags take_check_flags(std::vector<Flag>& flags, std::vector<std::string>& problems);
+void take_check_flags(std::vector<Flag>& flags, CommandLine& line,
+                      std::vector<std::string>& problems);
 
 }  // namespace cobnut

@@ -75,6 +75,8 @@ constexpr ActionFlag kActions[] = {
     {"--keep-expired", Action::kRestore, "With --into: restore keys that have expired since, too."},
     {"--rate", Action::kRestore,
      "Keys a second of --into, or commands of --check-redis; default 20000."},
+    {"--tls-host-name", Action::kRestore,
+     "With rediss://: the name in the certificate, if it is not the URL's."},
     {"--dry-run", Action::kRestore, "With --into: count the keys by prefix, and change nothing."},
     {"--print-reference-config", Action::kPrintReferenceConfig,
      "Every option with its default, as a TOML file."},
@@ -363,7 +365,7 @@ Result<CommandLine> parse_check(ArgvParser sorted) {
   ConfigLoader loader;
   if (sorted.action || sorted.from_stdin || !sorted.file.empty() || !sorted.problems.empty())
     loader.problems.emplace_back("--check-redis takes one URL or dump file, and its own flags");
-  line.check = take_check_flags(sorted.flags, loader.problems);
+  take_check_flags(sorted.flags, line, loader.problems);
   for (const Flag& flag : sorted.flags)
     read_arguments(flag.name, flag.values, Setting::Syntax::kFlag, "", loader);
   if (!loader.problems.empty()) return Error{loader.problem_text()};

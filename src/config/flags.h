@@ -105,7 +105,8 @@ struct CommandLine {
   std::string path;  // the argument of --check-log or --dump-log
   RestoreFlags restore;
   CheckFlags check;
-  ClusterTrial trial;  // the settings for --try-cluster and --try-failover
+  std::string tls_host_name;  // --tls-host-name, for --into and --check-redis
+  ClusterTrial trial;         // the settings for --try-cluster and --try-failover
   Options options;
   std::vector<UserSetting> users;
   ConfigSource source;  // the file, and where the program was started

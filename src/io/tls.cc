@@ -17,6 +17,7 @@
 
 #include "base/calendar.h"
 #include "base/clock.h"
+#include "base/text.h"
 #include "io/connect.h"
 
 namespace cobnut {
@@ -79,6 +80,9 @@ Status use_identity(SSL_CTX* context, const TlsIdentity& identity) {
 }
 
 Status use_authorities(SSL_CTX* context, const TlsSettings& settings) {
+  if (!settings.server_name.empty() && settings.ca_file.empty() && settings.ca_directory.empty() &&
+      SSL_CTX_set_default_verify_paths(context) != 1)
+    return Error{"cannot read the system's authorities: " + take_tls_reason()};
   if (const std::string& file = settings.ca_file; !file.empty()) {
     RETURN_IF_ERROR(check_tls_path("tls-ca-cert-file", file, S_IFREG));
     if (SSL_CTX_load_verify_file(context, file.c_str()) != 1)
@@ -243,6 +247,15 @@ std::vector<std::string> uris_of(const X509* certificate) {
   return uris;
 }
 
+// OpenSSL takes a leading dot for any name of that domain.
+bool certifies_host(X509* certificate, const std::string& host) {
+  const std::string name = host.substr(0, host.find_last_not_of('.') + 1);
+  if (certificate == nullptr || name.empty() || name.starts_with('.')) return false;
+  if (is_address(name)) return X509_check_ip_asc(certificate, name.c_str(), 0) == 1;
+  return X509_check_host(certificate, name.data(), name.size(),
+                         X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+}
+
 // The bytes of several pieces, record by record.
 class RecordCutter {
  public:
@@ -286,7 +299,8 @@ TlsContext::TlsContext(Handle server, Handle client, const TlsSettings& settings
     : server_(std::move(server)),
       client_(std::move(client)),
       handshakes_per_turn_(settings.handshakes_per_turn),
-      client_names_(settings.client_names) {}
+      client_names_(settings.client_names),
+      server_name_(settings.server_name) {}
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& settings) {
   // Threads may still use OpenSSL while the process exits.
@@ -376,6 +390,7 @@ TlsSession::TlsSession(const TlsContext& context, TlsRole role, int fd)
     return;
   }
   name_sessions(ssl_, role);
+  if (connects_ && !context.server_name_.empty()) server_names_ = {context.server_name_};
   if (role == TlsRole::kAcceptsNode)
     SSL_set_verify(ssl_, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   connects_ ? SSL_set_connect_state(ssl_) : SSL_set_accept_state(ssl_);
@@ -402,23 +417,37 @@ TlsSession::Outcome TlsSession::outcome_of(int returned) {
     return fail(system_error != 0 ? system_error : ECONNRESET, "");
   }
   std::string why = take_tls_reason();
-  if (const auto verdict = SSL_get_verify_result(ssl_); verdict != X509_V_OK)
+  if (const auto verdict = SSL_get_verify_result(ssl_); verdict != X509_V_OK) {
     why.append(": ").append(X509_verify_cert_error_string(verdict));
+    if (!server_names_.empty()) why += ". A private authority needs --tls-ca-cert-file";
+  }
   return fail(EPROTO, std::move(why));
 }
 
 // RFC 6066 allows no address here, and no dot at the end.
 void TlsSession::set_server_name(const std::string& host) {
+  if (!server_names_.empty() && server_names_[0] != host) server_names_.push_back(host);
   const std::string name = host.substr(0, host.find_last_not_of('.') + 1);
   if (error_ != 0 || name.empty() || is_address(name)) return;
   if (SSL_set_tlsext_host_name(ssl_, name.c_str()) != 1) fail(EINVAL, take_tls_reason());
 }
 
+// OpenSSL's own check cannot take a name or else an address. Nothing has been sent before this one.
+TlsSession::Outcome TlsSession::check_server_name() {
+  const auto is_certified = [this](const std::string& host) {
+    return certifies_host(SSL_get0_peer_certificate(ssl_), host);
+  };
+  if (server_names_.empty() || std::ranges::any_of(server_names_, is_certified))
+    return Outcome::kDone;
+  return fail(EPROTO, "the server's certificate is not for " + join(server_names_, " or ") +
+                          ". Connect by a name that it has, or give that name in --tls-host-name");
+}
+
 TlsSession::Outcome TlsSession::handshake() {
   if (error_ != 0) return Outcome::kFailed;
   const int returned = SSL_do_handshake(ssl_);
-  is_established_ = returned == 1;
-  const Outcome outcome = is_established_ ? Outcome::kDone : outcome_of(returned);
+  const Outcome outcome = returned == 1 ? check_server_name() : outcome_of(returned);
+  is_established_ = outcome == Outcome::kDone;
   ERR_clear_error();
   if (outcome != Outcome::kEnded) return outcome;
   return fail(ECONNRESET, "the peer has closed the connection during the handshake");

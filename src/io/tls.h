@@ -30,6 +30,9 @@ struct TlsSettings {
   TlsIdentity server, client;  // Accepted connections use the first, and outgoing ones the second.
   std::string ca_file, ca_directory;
   bool only_connects = false;  // It accepts no connection, so it needs no certificate.
+  // If this is set, a server's certificate must have this name or that of the dialed host. Without
+  // a ca_file and a ca_directory, the system's authorities then count.
+  std::string server_name;
   bool requests_client_cert = true, requires_client_cert = true;
   TlsNameField client_names = TlsNameField::kNone;  // for TlsSession::peer_names()
   bool allows_1_2 = true, allows_1_3 = true;
@@ -60,6 +63,7 @@ class TlsContext {
   const Handle server_, client_;
   const int64_t handshakes_per_turn_;
   const TlsNameField client_names_;
+  const std::string server_name_;
 };
 
 enum class TlsRole : uint8_t {
@@ -90,8 +94,8 @@ class TlsSession {
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
-  // Sets the name for SNI, unless `host` is an address. REQUIRES: connects(), and the handshake has
-  // not begun.
+  // Sets the name for SNI, unless `host` is an address, and for TlsSettings::server_name.
+  // REQUIRES: connects(), and the handshake has not begun.
   void set_server_name(const std::string& host);
   Outcome handshake();
   // -- REQUIRES: is_established()
@@ -114,11 +118,13 @@ class TlsSession {
 
  private:
   Outcome outcome_of(int returned);
+  Outcome check_server_name();
 
   ssl_st* const ssl_;  // nullptr: there was no memory
   const int64_t handshakes_per_turn_;
   const TlsNameField peer_name_field_;
   const bool connects_;
+  std::vector<std::string> server_names_;  // The server must have one of them; empty: any name.
   bool is_established_ = false;
   int error_ = 0;
   std::string why_;

@@ -195,7 +195,7 @@ class Discovery {
 Status connect_source(const CommandLine& line, Source& source, Report& report) {
   Result<ServerUrl> url = url_of_flag(line.check.source, "--check-redis");
   RETURN_IF_ERROR(url);
-  auto tls = tls_of(*url, line.options);
+  auto tls = tls_of(*url, line);
   RETURN_IF_ERROR(tls);
   Section& section = report.section("Servers");
   RETURN_IF_ERROR(Discovery(line.check, *url, *tls, source, section).run());

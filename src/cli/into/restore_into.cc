@@ -128,7 +128,7 @@ Status connect_and_copy(const CommandLine& line, Tally& tally) {
   Result<ServerUrl> url = url_of_flag(line.restore.into, "--into");
   RETURN_IF_ERROR(url);
   RETURN_IF_ERROR(check_archive_exists(line.options));
-  auto tls = tls_of(*url, line.options);
+  auto tls = tls_of(*url, line);
   RETURN_IF_ERROR(tls);
   signal(SIGPIPE, SIG_IGN);
   Target target(*url, *tls, stderr);
