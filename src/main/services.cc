@@ -11,6 +11,8 @@
 namespace cobnut {
 namespace {
 
+constexpr Bytes kCannotBindText = "Failed to bind to specified addresses.";
+
 // The error is the reply to CONFIG SET.
 Status move_client_ports(const Options& before, const Options& after, Acceptor& acceptor) {
   const bool port_moves = after.port != before.port || after.tls_port != before.tls_port;
@@ -20,18 +22,30 @@ Status move_client_ports(const Options& before, const Options& after, Acceptor& 
   log::warning("server", "CONFIG SET: {}; listening as before", moved.error());
   const Bytes port = after.port != before.port ? "port" : "tls-port";
   return port_moves ? config_set_failed(port, "Unable to listen on this port. Check server logs.")
-                    : config_set_failed("bind", "Failed to bind to specified addresses.");
+                    : config_set_failed("bind", kCannotBindText);
 }
 
-// A port that cannot follow the new `bind` keeps its addresses, and does not fail CONFIG SET.
-void move_other_ports(const Options& options, Services& services) {
-  const auto warn_of = [](const char* port, const Status& moved) {
-    if (moved.ok()) return;
-    log::warning("server", "{} keeps its old addresses: {}", port, moved.error());
-  };
-  if (services.master_port) warn_of("master-port", services.master_port->follow_bind(options));
-  warn_of("sentinel-port", services.sentinel.follow_bind(options));
-  if (services.bus != nullptr) warn_of("cluster-port", services.bus->follow_bind(options));
+Status move_other_ports(const Options& options, Services& services) {
+  if (services.master_port) RETURN_IF_ERROR(services.master_port->follow_bind(options));
+  RETURN_IF_ERROR(services.sentinel.follow_bind(options));
+  return services.bus != nullptr ? services.bus->follow_bind(options) : Ok{};
+}
+
+// All ports move, or none. The error is the reply to CONFIG SET.
+Status move_all_ports(const Options& before, const Options& after, Acceptor& acceptor,
+                      Services& services) {
+  if (after.bind == before.bind) return move_client_ports(before, after, acceptor);
+  Status moved = move_other_ports(after, services);
+  if (moved.ok()) {
+    moved = move_client_ports(before, after, acceptor);
+  } else {
+    log::warning("server", "CONFIG SET: {}; listening as before", moved.error());
+    moved = config_set_failed("bind", kCannotBindText);
+  }
+  if (moved.ok()) return Ok{};
+  if (const Status back = move_other_ports(before, services); !back.ok())
+    log::warning("server", "a port cannot return to its old address: {}", back.error());
+  return moved;
 }
 
 }  // namespace
@@ -61,12 +75,11 @@ Status apply_options(const Options& before, const Options& after, Acceptor& acce
     services.tls.undo();
     return followed;
   }
-  if (Status moved = move_client_ports(before, after, acceptor); !moved.ok()) {
+  if (Status moved = move_all_ports(before, after, acceptor, services); !moved.ok()) {
     static_cast<void>(aof.follow(after, before));
     services.tls.undo();
     return moved;
   }
-  if (after.bind != before.bind) move_other_ports(after, services);
   services.replicator.follow_options(after);
   if (services.master_port) services.master_port->follow_options(after);
   services.sentinel.follow_options(after);
