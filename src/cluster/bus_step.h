@@ -50,6 +50,7 @@ struct FailoverSettings {
   bool gives_way = true;  // failover-on-fault
   uint32_t priority = 0;  // replica-priority. Among equal copies, the lowest one leads.
   AnnouncedAddress announced;
+  bool implies_master_port = false;  // The operator has not asked for it, so nobody judges it.
 };
 
 // The settings of the bus. They come from the cluster-* options and from the switches of DEBUG.

@@ -10,9 +10,16 @@
 namespace cobnut {
 namespace {
 
-int64_t members_of(const Options& options) {
+std::vector<Seed> listed_members(const Options& options) {
   Result<std::vector<Seed>> peers = read_seeds(options.failover_peers);
-  return peers.ok() ? std::ssize(*peers) : 0;
+  return peers.ok() ? std::move(*peers) : std::vector<Seed>();
+}
+
+int64_t members_of(const Options& options) { return std::ssize(listed_members(options)); }
+
+int64_t member_bus_port(const Options& options) {
+  return options.cluster_port != 0 ? options.cluster_port
+                                   : options.port_for_nodes() + kBusPortOffset;
 }
 
 std::vector<FailoverProblem> problems_outside_group(const Options& options) {
@@ -34,12 +41,10 @@ std::vector<FailoverProblem> problems_outside_group(const Options& options) {
 
 // main/preflight.cc compares the other ports with each other.
 void add_port_problems(const Options& options, std::vector<FailoverProblem>& problems) {
-  const int64_t bus =
-      options.cluster_port != 0 ? options.cluster_port : options.port_for_nodes() + kBusPortOffset;
   std::vector<std::pair<Bytes, int64_t>> taken = {{"port", options.port},
                                                   {"tls-port", options.tls_port},
                                                   {"http-port", options.http_port},
-                                                  {"the cluster bus", bus}};
+                                                  {"the cluster bus", member_bus_port(options)}};
   const std::pair<Bytes, int64_t> own[] = {{"master-port", options.master_port},
                                            {"sentinel-port", options.sentinel_port}};
   for (const auto& [option, port] : own) {
@@ -55,6 +60,32 @@ void add_port_problems(const Options& options, std::vector<FailoverProblem>& pro
 int64_t backup_count_of(const Options& options) {
   if (options.backup_count > 0 || !options.has_failover_group()) return options.backup_count;
   return (members_of(options) - 1) / 2;
+}
+
+bool lists_tls_port(const Options& options) {
+  if (options.found.member) return options.found.member->lists_tls_port;
+  const std::vector<Seed> peers = listed_members(options);
+  return std::ranges::contains(peers, options.tls_port, &Seed::port) &&
+         !std::ranges::contains(peers, options.port, &Seed::port);
+}
+
+int64_t master_port_to_imply(const Options& options) {
+  const std::vector<Seed> peers = listed_members(options);
+  const auto is_listed = [&](int64_t port) {
+    return std::ranges::contains(peers, port, &Seed::port) ||
+           std::ranges::contains(peers, port, &Seed::bus_port);
+  };
+  const bool lists_same_kind = options.port == 0 || !lists_tls_port(options);
+  const auto lacks_it = [&](const Seed& peer) { return is_listed(peer.port + 1); };
+  if (lists_same_kind && std::ranges::any_of(peers, lacks_it)) return 0;
+  const int64_t port = (options.port != 0 ? options.port : options.tls_port) + 1;
+  const int64_t configured[] = {options.tls_port, options.http_port, options.sentinel_port,
+                                member_bus_port(options)};
+  return port > UINT16_MAX || is_listed(port) || std::ranges::contains(configured, port) ? 0 : port;
+}
+
+bool has_written_master_port(const Options& options) {
+  return options.master_port != 0 && options.is_written("master-port");
 }
 
 std::vector<FailoverProblem> failover_problems(const Options& options) {

@@ -14,6 +14,14 @@ namespace cobnut {
 // The number of backups in force. In a group, backup-count 0 means (members - 1) / 2.
 int64_t backup_count_of(const Options& options);
 
+// Whether failover-peers has this server's tls-port, and not its plain port.
+bool lists_tls_port(const Options& options);
+// Returns the port above `port`, or above tls-port if there is no plain one. It is 0 if that port
+// is configured, or if any member would lack it: then no master-port would lead to that member.
+int64_t master_port_to_imply(const Options& options);
+// The group judges only the master-ports that the operator has asked for.
+bool has_written_master_port(const Options& options);
+
 struct FailoverProblem {
   Bytes option;
   std::string why;

@@ -30,7 +30,8 @@ const Option kFailoverRows[] = {
      .is_multi_arg = true,
      .check = check_failover_peers,
      .doc = "The 3 to 7 members of a failover group, this server included, each as host:port or "
-            "host:port@bus-port. Give all members the same list; empty: there is no group."},
+            "host:port@bus-port. Give all members the same list; empty: there is no group. A "
+            "member takes bind, port and cluster-port from its own entry, unless they are set."},
     {.name = "failover-vote-only",
      .field = &Options::failover_vote_only,
      .ours = true,
@@ -52,7 +53,9 @@ const Option kFailoverRows[] = {
      .field = &Options::master_port,
      .max = 65535,
      .ours = true,
-     .doc = "Port on which each member of a failover group leads to the present master; 0: none."},
+     .doc = "Port on which each member of a failover group leads to the present master; 0: none. "
+            "In a group the default is port + 1, if that is free. Only a port that is set counts "
+            "for readiness and elections."},
     {.name = "sentinel-port",
      .field = &Options::sentinel_port,
      .max = 65535,

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/format.h"
 #include "base/machine_memory.h"
 #include "config/durations.h"
+#include "config/failover_options.h"
 
 namespace cobnut {
 namespace {
@@ -34,6 +36,21 @@ bool rules_container(const Options&) {
   return has_limit;
 }
 
+template <auto kField>
+bool rules_found_member(const Options& options) {
+  static const FoundMember nothing;
+  return options.found.member && (*options.found.member).*kField != nothing.*kField;
+}
+
+// A rule whose value the start of a member has found.
+template <auto kField>
+constexpr ImpliedRule rule_of_member(Bytes option, Bytes reason) {
+  return {option, rules_found_member<kField>, "", reason,
+          [](const Options& o) { return formatted("{}", (*o.found.member).*kField); }};
+}
+
+constexpr Bytes kBecauseOfEntry = "the server's own entry of failover-peers has it";
+constexpr Bytes kBecauseOfTlsList = "failover-peers lists the tls-port";
 constexpr Bytes kRedisSavePoints = "3600 1 300 100 60 10000";
 constexpr Bytes kBecauseOfGroup = "failover-peers is set";
 
@@ -58,6 +75,12 @@ constexpr ImpliedRule kImpliedRules[] = {
     {"backup-count", [](const Options& o) { return o.cluster_enabled && !o.cluster_seeds.empty(); },
      "1", "cluster-seeds is set"},
     {"cluster-node-timeout", rules_group, "3000", kBecauseOfGroup},
+    rule_of_member<&FoundMember::bind>("bind", "a member listens at its entry and on loopback"),
+    rule_of_member<&FoundMember::port>("port", kBecauseOfEntry),
+    rule_of_member<&FoundMember::bus_port>("cluster-port", kBecauseOfEntry),
+    rule_of_member<&FoundMember::master_port>("master-port", kBecauseOfGroup),
+    {"tls-cluster", lists_tls_port, "yes", kBecauseOfTlsList},
+    {"tls-replication", lists_tls_port, "yes", kBecauseOfTlsList},
 };
 
 // Each option that has a rule and is not written, in the order of the rules.

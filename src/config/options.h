@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -41,6 +42,14 @@ struct OutputLimit {
   int64_t hard = 0;
   int64_t soft = 0;
   int64_t soft_seconds = 0;
+};
+
+// What a member of a failover group has taken from failover-peers at its start (main/own_entry.h).
+// It stays while the server runs, so a new list moves no port. 0 or empty: nothing is implied.
+struct FoundMember {
+  std::string bind;
+  int64_t port = 0, bus_port = 0, master_port = 0;
+  bool lists_tls_port = false;
 };
 
 struct Options {
@@ -319,6 +328,7 @@ struct Options {
     bool has_redis_conf = false;     // The configuration has the syntax of redis.conf.
     bool has_read_only_dir = false;  // The server cannot write to `dir`.
     bool has_live_aof = false;       // The last run has ended with the AOF on.
+    std::optional<FoundMember> member;
   } found;
 
   // `name` is the option's name in its row, and no alias.

@@ -63,11 +63,13 @@ const Option kTlsRows[] = {
     {.name = "tls-replication",
      .field = &Options::tls_replication,
      .runtime = Runtime::kLocal,
-     .doc = "A replica connects to its master with TLS."},
+     .doc = "A replica connects to its master with TLS. The default is yes if failover-peers lists "
+            "the tls-port."},
     {.name = "tls-cluster",
      .field = &Options::tls_cluster,
      .runtime = Runtime::kLocal,
-     .doc = "The cluster bus and MIGRATE use TLS. All nodes need the same value."},
+     .doc = "The cluster bus and MIGRATE use TLS. All nodes need the same value. The default is "
+            "yes if failover-peers lists the tls-port."},
     {.name = "tls-client-cert-file",
      .field = &Options::tls_client_cert_file,
      .runtime = Runtime::kLocal,

@@ -21,6 +21,7 @@
 #include "main/config_trial.h"
 #include "main/cpu_lists.h"
 #include "main/login_warnings.h"
+#include "main/own_entry.h"
 #include "main/preflight.h"
 #include "main/run_server.h"
 #include "memory/memory_limit.h"
@@ -112,6 +113,8 @@ int run(std::span<const char* const> arguments) {
       return print("cobnut " + std::string(kCobnutVersion) + " (as Redis " + redis_version() +
                    ")\n");
     case CommandLine::Action::kCheckConfig:
+      if (const Status found = find_own_entry(line->options, *users); !found.ok())
+        return refuse_configuration(printable(found.error()));
       return check_configuration(*line);
     case CommandLine::Action::kPrintSql:
       return print_sql(*line);

@@ -39,6 +39,7 @@
 #include "cluster/runtime/nodes_file.h"
 #include "command_api/table.h"
 #include "config/config_command.h"
+#include "config/failover_options.h"
 #include "config/implied.h"
 #include "config/log_options.h"
 #include "config/loop_count.h"
@@ -53,6 +54,7 @@
 #include "main/descriptors.h"
 #include "main/map_digest_check.h"
 #include "main/memory_trimmer.h"
+#include "main/own_entry.h"
 #include "main/prepare_shards.h"
 #include "main/services.h"
 #include "main/shutdown.h"
@@ -344,7 +346,8 @@ Status load_at_start(const sigset_t& signals, const Daemon& daemon, const Option
   return started.ok() ? remove_warm_snapshot(options) : started;
 }
 
-// Enters `dir`, and lays its kept settings over the options and the users.
+// Enters `dir`, and lays its kept settings over the options and the users. A member's addresses
+// depend on both.
 Result<LedgerStart> enter_with_kept_settings(const Configuration& configuration, Options& options,
                                              acl::UserList& users,
                                              std::vector<std::string>& notes) {
@@ -354,6 +357,7 @@ Result<LedgerStart> enter_with_kept_settings(const Configuration& configuration,
     return Error{"dir " + options.dir + ": " + entered.error()};
   Result<LedgerStart> kept = LedgerStart::load(configuration, options, users, notes);
   apply_log_options(options);
+  if (kept.ok()) RETURN_IF_ERROR(find_own_entry(options, users));
   return kept;
 }
 
@@ -376,9 +380,18 @@ Status lead_clients_to_master(Server& server, Acceptor& acceptor, Services& serv
                               const Options& options) {
   dismiss_clients_by_views(server);
   auto opened = master_port::MasterPort::open(server, acceptor, options);
-  RETURN_IF_ERROR(opened);
-  services.master_port = std::move(*opened);
-  return Ok{};
+  if (opened.ok()) {
+    services.master_port = std::move(*opened);
+    return Ok{};
+  }
+  if (has_written_master_port(options)) return Error{opened.error()};
+  log::info("net", "this member goes on without the implied {}", opened.error());
+  // The other members must not forward clients to whatever has taken the port.
+  return server.options.update([&](Options& changed) -> Status {
+    changed.master_port = changed.found.member->master_port = 0;
+    services.bus->follow_options(changed);
+    return Ok{};
+  });
 }
 
 // Master or replica: the options say it, or else nodes.conf. Links of both need the certificates.

@@ -28,11 +28,12 @@ struct PeerView {
   std::string token;  // A secret. Its master-port believes a preface that has this token.
 
   bool is_myself = false;
-  bool is_reachable = false;  // It has answered within the node timeout.
-  bool is_member = false;     // The newest lists of members all name its present id.
-  bool only_votes = false;    // It holds no keys.
-  bool is_in_sync = false;    // It is the master, or is caught up and in the in-sync replica set.
-  bool has_link = false;      // It is a replica, and its replication link is up.
+  bool is_reachable = false;         // It has answered within the node timeout.
+  bool is_member = false;            // The newest lists of members all name its present id.
+  bool only_votes = false;           // It holds no keys.
+  bool implies_master_port = false;  // Its options do not name that port, so nobody judges it.
+  bool is_in_sync = false;  // It is the master, or is caught up and in the in-sync replica set.
+  bool has_link = false;    // It is a replica, and its replication link is up.
   // It runs 0.7.0, which takes no proof of the password for replication. It has said so on a link of
   // the bus that is still open, so it knows the password already.
   bool needs_plain_password = false;

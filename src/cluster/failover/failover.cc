@@ -261,6 +261,7 @@ PeerReport Failover::own_report(const BusContext& bus) const {
                        .master_port = settings.master_port,
                        .token = settings.token};
   report.announced = settings.announced;
+  report.implies_master_port = settings.implies_master_port;
   report.lacks_login = lacks_login(bus);
   report.takes_proofs = true;
   report.missed_ports = missed_ports(bus);

@@ -92,6 +92,7 @@ PeerView view_of_peer(const BusContext& bus, const Peer& peer, const PeerReport&
           .is_reachable = is_myself || is_reachable(bus, peer),
           .is_member = bus.failover.membership.members.all_name(peer.id),
           .only_votes = report.only_votes,
+          .implies_master_port = report.implies_master_port,
           .is_in_sync = is_current && report.is_ready && !report.only_votes,
           .has_link = is_current && report.has_link,
           .needs_plain_password =

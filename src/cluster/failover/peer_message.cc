@@ -30,7 +30,8 @@ constexpr bool PeerReport::*kReportFlags[] = {&PeerReport::loads,
                                               &PeerReport::has_known_master,
                                               &PeerReport::is_at_saved_entry,
                                               &PeerReport::lacks_login,
-                                              &PeerReport::takes_proofs};
+                                              &PeerReport::takes_proofs,
+                                              &PeerReport::implies_master_port};
 
 std::string write_report(const PeerReport& report) {
   uint64_t flags = 0;

@@ -41,6 +41,7 @@ struct PeerReport {
   bool can_lose_one = false;  // Only a master sets it.
   bool lacks_login = false;   // A new login of the sender fails at some member.
   bool takes_proofs = false;  // Its client port takes a proof of the password, unlike 0.7.0's.
+  bool implies_master_port = false;  // It is as in FailoverSettings.
   // These two are from OwnIdentity.
   bool has_known_master = false, is_at_saved_entry = false;
 

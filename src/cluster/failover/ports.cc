@@ -89,6 +89,7 @@ bool is_of_no_use_to_clients(const BusContext& bus) {
   if (has_blocked_port(bus)) return true;
   const Peer* const master = peer_with(bus, bus.myself().head().id);
   return master != nullptr && bus.settings.failover.master_port != 0 &&
+         !bus.settings.failover.implies_master_port &&
          missed_ms(bus, *master, &SilentPorts::master_port_ms) >=
              blocked_after_ms(bus) + 3 * kNewsMs / 2;
 }

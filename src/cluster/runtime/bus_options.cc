@@ -51,7 +51,8 @@ FailoverSettings failover_settings_of(const Options& options) {
           .token = token,
           .gives_way = options.failover_on_fault,
           .priority = static_cast<uint32_t>(options.replica_priority),
-          .announced = announcement_of(options)};
+          .announced = announcement_of(options),
+          .implies_master_port = options.master_port != 0 && !has_written_master_port(options)};
 }
 
 // Without a password, replication sends no AUTH and so acts as the default user. The bus does too.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "config/failover_options.h"
+
 namespace cobnut::cluster {
 namespace {
 
@@ -12,10 +14,10 @@ constexpr size_t kOpenKnocksMax = 8;
 }  // namespace
 
 // A member without a master-port needs no way to those of others. A voter judges them all the same,
-// because a majority may need its report.
+// because a majority may need its report. An implied master-port counts as none, at either end.
 std::map<std::string, SilentPorts> PortProbes::look(const GroupView& view, const Options& options,
                                                     int64_t now_ms) {
-  const bool minds_master_ports = options.master_port != 0 || options.failover_vote_only;
+  const bool minds_master_ports = has_written_master_port(options) || options.failover_vote_only;
   Targets before = std::exchange(targets_, {});
   const auto silent_since_ms = [&](const PeerView& peer, uint16_t port) {
     if (port == 0 || !is_address(peer.host_to_dial())) return kForever;
@@ -28,9 +30,10 @@ std::map<std::string, SilentPorts> PortProbes::look(const GroupView& view, const
   std::map<std::string, SilentPorts> silent;
   for (const PeerView& peer : view.peers) {
     if (peer.is_myself || !peer.is_reachable || !peer.is_member || peer.only_votes) continue;
+    const bool is_judged = minds_master_ports && !peer.implies_master_port;
     const SilentPorts ports = {
         .port_ms = silent_since_ms(peer, peer.port_for(options.tls_replication)),
-        .master_port_ms = silent_since_ms(peer, minds_master_ports ? peer.master_port : 0)};
+        .master_port_ms = silent_since_ms(peer, is_judged ? peer.master_port : 0)};
     if (std::min(ports.port_ms, ports.master_port_ms) != kForever) silent[peer.id] = ports;
   }
   return silent;

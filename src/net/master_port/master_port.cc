@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "base/worker.h"
+#include "config/failover_options.h"
 #include "io/descriptor_budget.h"
 
 namespace cobnut::master_port {
@@ -28,7 +29,8 @@ Settings settings_of(const Options& options) {
           .protected_mode = options.protected_mode,
           .maxclients = static_cast<size_t>(options.maxclients),
           .tcp_keepalive = options.tcp_keepalive,
-          .source_address = options.bind_source_addr};
+          .source_address = options.bind_source_addr,
+          .is_implied = !has_written_master_port(options)};
 }
 
 // A new socket takes a few bytes at once.

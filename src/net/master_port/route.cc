@@ -26,6 +26,10 @@ std::string host_of(const std::string& address) {
   return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
 }
 
+log::Level level_of_faults(const Settings& settings) {
+  return settings.is_implied ? log::Level::kNotice : log::Level::kWarning;
+}
+
 }  // namespace
 
 Route::Route(const Parts& parts, PeerView master, Bytes own_token)
@@ -33,8 +37,9 @@ Route::Route(const Parts& parts, PeerView master, Bytes own_token)
       master_(std::move(master)),
       id_(route_prefix(own_token) + random_hex(kIdDigits)) {
   if (master_.master_port != 0) return;
-  log::warning("net", "the master {} has no master-port, so no client can be forwarded to it",
-               printable(master_.host));
+  log::at_level(level_of_faults(parts_.settings), "net",
+                "the master {} has no master-port, so no client can be forwarded to it",
+                printable(master_.host));
 }
 
 bool Route::leads_to(const PeerView& peer) const {
@@ -76,8 +81,9 @@ void Route::on_probed(Result<int> socket) {
   } else {
     note_failure();
     if (!std::exchange(has_warned_, true)) {
-      log::warning("net", "cannot forward clients to the master {} port {}: {}; trying again",
-                   printable(master_.host), master_.master_port, printable(socket.error()));
+      log::at_level(level_of_faults(parts_.settings), "net",
+                    "cannot forward clients to the master {} port {}: {}; trying again",
+                    printable(master_.host), master_.master_port, printable(socket.error()));
     }
   }
   // The callback that runs now belongs to the probe, which therefore ends later.

@@ -37,6 +37,7 @@ struct Settings {
   size_t maxclients = 0;
   int64_t tcp_keepalive = 0;
   std::string source_address;
+  bool is_implied = false;  // The operator has not asked for this port, so its faults are notices.
 };
 
 class Route {
