@@ -1,6 +1,8 @@
 // The program: reads its command line, then prints what was asked for or runs the server.
 #include <cstdio>
+#include <span>
 #include <string>
+#include <vector>
 
 #include "base/text.h"
 #include "base/thread.h"
@@ -23,6 +25,7 @@
 #include "main/login_warnings.h"
 #include "main/own_entry.h"
 #include "main/preflight.h"
+#include "main/process_title.h"
 #include "main/run_server.h"
 #include "memory/memory_limit.h"
 #include "metrics/metric_reference.h"
@@ -164,7 +167,11 @@ int run(std::span<const char* const> arguments) {
 }  // namespace cobnut
 
 int main(int argc, char** argv) {
-  return cobnut::run_with_enough_stack([&] {
-    return cobnut::run({argv + 1, static_cast<size_t>(argc > 0 ? argc - 1 : 0)});
-  });
+  const std::span<char* const> given(argv + 1, static_cast<size_t>(argc > 0 ? argc - 1 : 0));
+  const std::vector<std::string> texts(given.begin(), given.end());
+  cobnut::hide_secret_arguments(given);
+  std::vector<const char*> arguments;
+  arguments.reserve(texts.size());
+  for (const std::string& text : texts) arguments.push_back(text.c_str());
+  return cobnut::run_with_enough_stack([&] { return cobnut::run(arguments); });
 }
