@@ -512,7 +512,8 @@ const Option kMonitoringRows[] = {
      .field = &Options::http_console_values,
      .runtime = Runtime::kLocal,
      .ours = true,
-     .doc = "Whether the console shows the beginning of a key's value to users who may read it."},
+     .doc = "Whether the console shows the beginning of a key's value to users who may read it, "
+            "and all arguments of slow commands."},
     {.name = "http-hosts",
      .field = &Options::http_hosts,
      .runtime = Runtime::kLocal,

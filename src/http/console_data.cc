@@ -18,11 +18,27 @@ namespace {
 
 constexpr size_t kSlowCommandsShown = 20;
 
+// One mark stands for each run of arguments that are no keys.
+std::vector<std::string> words_without_values(const LoggedCommand& command) {
+  std::vector<std::string> words;
+  for (size_t i = 0; i < command.argv.size(); i++) {
+    if (command.names >> i & 1) {
+      words.push_back(command.argv[i]);
+    } else if (i == 0 || command.names >> (i - 1) & 1) {
+      words.emplace_back("(hidden)");
+    }
+  }
+  return words;
+}
+
 Json slow_commands_json(const Server& server) {
-  const auto convert = [](const LoggedCommand& command) {
+  const bool shows_values = server.options.current().http_console_values;
+  const auto convert = [shows_values](const LoggedCommand& command) {
+    const std::vector<std::string> words =
+        shows_values ? command.argv : words_without_values(command);
     return Json::object({{"time", command.time_s * 1000},
                          {"us", command.amount},
-                         {"words", Json::array(command.argv, std::identity())},
+                         {"words", Json::array(words, std::identity())},
                          {"address", command.address},
                          {"name", command.client_name}});
   };

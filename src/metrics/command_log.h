@@ -20,6 +20,7 @@ struct LoggedCommand {
   std::vector<std::string> argv;  // cut to what is worth keeping, secrets blanked
   std::string address;            // the client's address
   std::string client_name;
+  uint32_t names = 0;  // In the slow log, bit i is set if argv[i] is the command's name, or a key.
 };
 
 class CommandLog {

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/ticks.h"
 #include "clients/session.h"
+#include "command_api/key_access.h"
 #include "executor/waits/key_waits.h"
 #include "shard/lock_checks.h"
 
@@ -38,11 +39,22 @@ size_t request_bytes(Args args) {
 
 // A request as SLOWLOG keeps it: its first arguments and their first bytes, and how much is
 // missing.
+constexpr size_t kSlowLogArgsMax = 32;
+
+// Returns LoggedCommand::names.
+uint32_t names_in_slow_log(const CommandSpec& spec, Args args) {
+  uint32_t names = Bytes(spec.name).contains('|') ? 0b11 : 0b1;
+  for_each_access(spec, args, 0, [&](const KeyAccess& key) {
+    if (key.arg_index < kSlowLogArgsMax) names |= uint32_t{1} << key.arg_index;
+  });
+  return names;
+}
+
 std::vector<std::string> slow_log_args(const CommandSpec& spec, Args args) {
-  constexpr size_t kArgsMax = 32, kBytesMax = 128;
+  constexpr size_t kBytesMax = 128;
   std::vector<std::string> kept;
   for (const Bytes arg : redacted_argv(spec, args)) {
-    if (kept.size() + 1 == kArgsMax && args.size() > kArgsMax) {
+    if (kept.size() + 1 == kSlowLogArgsMax && args.size() > kSlowLogArgsMax) {
       kept.push_back("... (" + std::to_string(args.size() - kept.size()) + " more arguments)");
       break;
     }
@@ -163,8 +175,9 @@ void CommandClock::end_run(const Request& last, CallStats call) {
     server_.latency.add(spec.flags & kFast ? "fast-command" : "command",
                         timestamp_at(monotonic_clock_ms()), took_ms);
   if (options.slowlog_log_slower_than >= 0 && took_us >= options.slowlog_log_slower_than) {
-    server_.command_logs.slow.add(logged(request, took_us),
-                                  static_cast<size_t>(options.slowlog_max_len));
+    LoggedCommand command = logged(request, took_us);
+    command.names = names_in_slow_log(spec, request.args);
+    server_.command_logs.slow.add(std::move(command), static_cast<size_t>(options.slowlog_max_len));
   }
   if (!call.after_wait && !(spec.flags & (kAdmin | kSkipMonitor)))
     show_to_monitors(request, call.in_script);
