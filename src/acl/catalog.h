@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace cobnut::acl {
 
@@ -21,6 +22,13 @@ struct Catalog {
   // Names are in lower case: "get", "client|list"; "read", without the '@'.
   std::map<std::string, Command, std::less<>> commands;
   std::map<std::string, CommandSet, std::less<>> categories;
+
+  // Some commands that only Cobnut has can do what commands of Redis do. Rules that deny one of
+  // `of_redis` deny all of `of_cobnut` too, except those that a rule allows by their own names.
+  struct Counterparts {
+    CommandSet of_redis, of_cobnut;
+  };
+  std::vector<Counterparts> counterparts;
 };
 
 // The settings that affect the meaning of a rule.

@@ -100,8 +100,13 @@ Bytes Selector::change_commands(const std::string& rule, const Catalog& catalog)
     set_commands(category->second, allows);
   } else if (const auto command = catalog.commands.find(name); command != catalog.commands.end()) {
     set_commands(command->second.family | command->second.synonyms, allows);
+    named_ = (named_ & ~command->second.family).set(command->second.number, allows);
   } else if (!is_absent(name, catalog)) {
     return allows ? allow_first_argument(rule, catalog) : kUnknownName;
+  }
+  commands_ = granted_;
+  for (const Catalog::Counterparts& row : catalog.counterparts) {
+    if ((denied_ & row.of_redis).any()) commands_ &= ~row.of_cobnut | named_;
   }
   remember(rule);
   return {};
@@ -123,12 +128,15 @@ Bytes Selector::allow_first_argument(const std::string& rule, const Catalog& cat
 }
 
 void Selector::set_commands(const CommandSet& commands, bool allowed) {
-  commands_ = allowed ? commands_ | commands : commands_ & ~commands;
+  granted_ = allowed ? granted_ | commands : granted_ & ~commands;
+  denied_ = allowed ? denied_ & ~commands : denied_ | commands;
   std::erase_if(first_arguments_, [&](const auto& first) { return commands[first.first]; });
 }
 
 void Selector::reset_commands(bool allowed) {
   set_commands(CommandSet().set(), allowed);
+  commands_ = granted_;
+  denied_ = named_ = {};
   from_all_commands_ = allowed;
   command_rules_.clear();
 }

@@ -91,7 +91,10 @@ class Selector {
   void reset_commands(bool allowed);
   void remember(const std::string& rule);
 
-  CommandSet commands_;
+  CommandSet commands_;  // `granted_`, without what Catalog::counterparts withhold
+  // By the last rule that covers a command. "-@all" denies nothing here, because it begins a list.
+  CommandSet granted_, denied_;
+  CommandSet named_;           // the commands that a rule allows by their own names
   std::vector<KeyRule> keys_;  // empty if all_keys_
   bool all_keys_ = false;
   bool all_channels_;

@@ -38,6 +38,7 @@ class User {
   const std::string& login_name() const { return login_name_.empty() ? name_ : login_name_; }
   bool is_on() const { return on_; }
   bool needs_password() const { return !nopass_; }
+  bool is_open() const { return on_ && nopass_; }  // Anyone can log in as this user.
   // Whether it is on and has this password. The hashes are compared in constant time.
   bool accepts(const std::string& password_hash) const;
 

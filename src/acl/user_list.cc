@@ -48,7 +48,8 @@ Status change_user(UserList& users, Bytes name, std::span<const Bytes> rules,
   return Ok{};
 }
 
-UserReader::UserReader(const RuleContext& context, Bytes requirepass) : context_(context) {
+UserReader::UserReader(const RuleContext& context, Bytes requirepass)
+    : context_(context), has_requirepass_(!requirepass.empty()) {
   users_.emplace(kDefaultUser, std::make_shared<const User>(User::initial(requirepass)));
 }
 
@@ -62,7 +63,12 @@ void UserReader::add(Bytes name, std::span<const Bytes> rules, const std::string
   if (std::ranges::find(rules, "#") != rules.end())
     return fail(place, "a comment needs a line of its own");
   const Status changed = change_user(users_, name, rules, context_, false);
-  if (!changed.ok()) fail(place, changed.error());
+  if (!changed.ok()) return fail(place, changed.error());
+  if (name == kDefaultUser && has_requirepass_ && users_.find(name)->second->is_open()) {
+    fail(place,
+         "nopass lets anyone in as the user default, although requirepass is set. Remove this "
+         "line, replace nopass by >PASSWORD, or remove requirepass");
+  }
 }
 
 void UserReader::add_file(Bytes bytes, const std::string& path) {

@@ -20,7 +20,8 @@ Status change_user(UserList& users, Bytes name, std::span<const Bytes> rules,
 // Builds a list from the lines of a file, and collects what is wrong with them.
 class UserReader {
  public:
-  // `requirepass`: the password of `default`, if no line defines that user.
+  // `requirepass`: the password of `default`, if no line defines that user. A line that leaves it
+  // open in spite of `requirepass` is an error.
   UserReader(const RuleContext& context, Bytes requirepass);
 
   // Each error message starts with `place`: "users.acl:3: user alice".
@@ -35,6 +36,7 @@ class UserReader {
 
   const RuleContext context_;
   UserList users_;
+  const bool has_requirepass_;
   bool has_read_default_ = false;
   std::string problems_;
   size_t problem_count_ = 0;

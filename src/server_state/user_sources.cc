@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <memory>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "acl/absent_commands.h"
@@ -48,6 +49,28 @@ void add_replicated_forms(acl::Catalog& catalog) {
   }
 }
 
+// Rules such as "+@all -flushall" were written for Redis, and must not gain MAP.CLEAR here.
+void add_counterparts(acl::Catalog& catalog) {
+  constexpr std::pair<Bytes, Bytes> kOfRedisAndCobnut[] = {
+      {"flushall flushdb", "map.clear"},
+      {"flushall flushdb config|set",
+       "map.set map.del map.load map.store archive|as archive|prune"},
+      {"config|set acl|setuser acl|load", "config|reload config|forget"},
+      {"config|get acl|list", "config|export config|origins"},
+      {"save bgsave", "backup"},
+      {"cluster|forget cluster|reset", "cluster|leave"}};
+  const auto set_of = [&](Bytes names) {
+    acl::CommandSet set;
+    for (const Bytes name : acl::rule_words(names)) {
+      const auto command = catalog.commands.find(name);
+      if (command != catalog.commands.end()) set |= command->second.family;
+    }
+    return set;
+  };
+  for (const auto& [of_redis, of_cobnut] : kOfRedisAndCobnut)
+    catalog.counterparts.push_back({set_of(of_redis), set_of(of_cobnut)});
+}
+
 }  // namespace
 
 acl::Catalog catalog_of(const CommandTable& table) {
@@ -62,6 +85,7 @@ acl::Catalog catalog_of(const CommandTable& table) {
       catalog.categories.find(category)->second |= family;
   }
   add_replicated_forms(catalog);
+  add_counterparts(catalog);
   return catalog;
 }
 

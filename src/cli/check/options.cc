@@ -125,7 +125,7 @@ Status check_options(Source& source, const CheckFlags& flags, const CommandTable
     section.note("Cobnut follows Redis 8.8, and may lack later arguments of its commands.");
   translation.report();
   section.lines = translation.lines(trial_port(source));
-  for (std::string& line : translate_users(first, *users, commands, section))
+  for (std::string& line : translate_users(*users, commands, section))
     section.lines.push_back(std::move(line));
   try_file(section);
   if (flags.output == CheckFlags::Output::kText) section.lines.clear();

@@ -12,7 +12,7 @@ namespace cobnut::cli::check {
 
 // `acl_list` is the reply to ACL LIST. Returns lines of a configuration file, and adds findings.
 // ENSURES: the lines let in nobody whom the source would have asked for a password.
-std::vector<std::string> translate_users(const Node& source, const Answer& acl_list,
-                                         const CommandTable& commands, Section& section);
+std::vector<std::string> translate_users(const Answer& acl_list, const CommandTable& commands,
+                                         Section& section);
 
 }  // namespace cobnut::cli::check

@@ -224,6 +224,11 @@ void cmd_acl_load(Context& cx, Args args) {
 void cmd_acl_save(Context& cx, Args) {
   const Options& options = cx.server.options.current();
   if (options.aclfile.empty()) return cx.reply.error(err::kNoAclFile);
+  if (!options.requirepass.empty() && cx.server.users.default_is_open()) {
+    return cx.reply.error(
+        "ERR The user default has nopass although requirepass is set, so the next start would "
+        "refuse the file. Give that user a password, or remove requirepass");
+  }
   const Status written = write_aclfile(options.aclfile, cx.server.users);
   if (!written.ok()) {
     log::warning("config", "ACL SAVE: {}; the file is as it was", written.error());

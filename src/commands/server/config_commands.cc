@@ -106,6 +106,9 @@ void cmd_config_rewrite(Context& cx, Args) {
   SettingsDraft wanted = in_force;
   if (server.settings.keeper != nullptr)
     keep_pending_edits(wanted, server.settings.keeper->files(), context);
+  // If `default` is open, requirepass is not in force, and the next start would refuse the two.
+  if (wanted.options.aclfile.empty() && wanted.users.find(acl::kDefaultUser)->second->is_open())
+    wanted.options.requirepass.clear();
   const WantedUsers users = users_to_write(wanted.users, context, wanted.options.requirepass);
   const Status written = rewrite_config_file(source, wanted.options,
                                              wanted.options.aclfile.empty() ? &users : nullptr);
