@@ -86,6 +86,11 @@ void log_at(int64_t unix_ms, Level level, const char* scope, Bytes message) {
 void hide_user_data(bool hides) { g_hides_user_data.store(hides); }
 bool hides_user_data() { return g_hides_user_data.load(); }
 
+std::string error_reply(Bytes text, size_t bytes_max) {
+  if (!hides_user_data()) return printable(text, bytes_max);
+  return printable(text.substr(0, text.find(' ')), bytes_max) + " " + user_data(text, bytes_max);
+}
+
 std::string user_data(Bytes text, size_t bytes_max) {
   return hides_user_data() ? "*redacted*" : printable(text, bytes_max);
 }

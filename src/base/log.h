@@ -25,6 +25,8 @@ void hide_user_data(bool hides);  // hide-user-data-from-log
 bool hides_user_data();
 // For a text that may hold a key or a value: its printable beginning, or a mark that it is hidden.
 std::string user_data(Bytes text, size_t bytes_max);
+// The same for an error reply, which may quote them. Its code, such as WRONGTYPE, always shows.
+std::string error_reply(Bytes text, size_t bytes_max);
 Status open_file(const std::string& path);  // empty: stdout
 // Opens the file by its name again, which a log rotation has given to a new one. On an error the
 // old one stays.

@@ -39,7 +39,8 @@ const Option kLogOptions[] = {
      .field = &Options::hide_user_data_from_log,
      .runtime = Runtime::kShared,
      .second_table = "redis",
-     .doc = "Leave keys, and errors of stores that may quote values, out of the server log."},
+     .doc =
+         "Leave keys, names of clients, and errors that may quote values out of the server log."},
     {.name = "logfile",
      .field = &Options::logfile,
      .doc = "File that the server log is appended to; empty: standard output. SIGHUP reopens it."},

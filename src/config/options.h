@@ -310,7 +310,7 @@ struct Options {
   LogLineFormat log_format = LogLineFormat::kLegacy;
   LogTimeFormat log_timestamp_format = LogTimeFormat::kLegacy;
   bool crash_log_enabled = true;
-  bool hide_user_data_from_log = false;
+  bool hide_user_data_from_log = true;
   std::string logfile;  // empty: stdout
   bool syslog_enabled = false;
   std::string syslog_ident = "redis";

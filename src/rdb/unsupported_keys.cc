@@ -48,7 +48,8 @@ std::string UnsupportedKeys::describe(Bytes advice) const {
     return formatted("{} ({})", printable(each.first), each.second.keys);
   });
   text.append(". ").append(advice);
-  return log::hides_user_data() ? text : text + ". Examples: " + examples();
+  if (log::hides_user_data()) return text + ". hide-user-data-from-log no shows examples";
+  return text + ". Examples: " + examples();
 }
 
 std::string UnsupportedKeys::refusal() const {

@@ -20,7 +20,6 @@ FlushLog& flush_log() {
 std::string quoted_log_field(Bytes name, Bytes value) {
   constexpr size_t kBytesShown = 64;
   std::string field = std::string(name) + "=";
-  if (log::hides_user_data()) return field + "*redacted*";
   append_quoted(field, value.substr(0, kBytesShown));
   return value.size() > kBytesShown ? field + "..." : field;
 }
@@ -34,7 +33,9 @@ void FlushLog::add(int64_t time_ms, Clients& clients, const Client& client, Byte
   sender += "client id=" + std::to_string(client.id);
   if (const ClientInfo* const info = client.info) {
     sender += " addr=" + info->address + " " + quoted_log_field("user", clients.user_name(*info)) +
-              " " + quoted_log_field("name", clients.name(*info));
+              " " +
+              (log::hides_user_data() ? "name=*redacted*"
+                                      : quoted_log_field("name", clients.name(*info)));
   }
   count(time_ms, command, sender, target);
 }

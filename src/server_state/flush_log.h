@@ -69,7 +69,7 @@ class FlushLog {
 
 FlushLog& flush_log();  // The process has one, as it has one server log.
 
-// Returns name="value" for a user's text, with escapes. It heeds hide-user-data-from-log.
+// Returns name="value" for a user's text, with escapes.
 std::string quoted_log_field(Bytes name, Bytes value);
 
 }  // namespace cobnut

@@ -144,7 +144,7 @@ void KeyMigrator::retry_strays() {
       warns_from_ms_ = monotonic_clock_ms() + kWarnEveryMs;
       log::warning("cluster",
                    "keys of slot {} are still here, and will be sent to its new owner again: {}",
-                   slot, printable(sent.error()));
+                   slot, log::error_reply(sent.error(), sent.error().size()));
     }
     lock.lock();
     at = sent.ok() ? strays_.erase(at) : std::next(at);

@@ -160,7 +160,7 @@ Status IncomingKeys::run(std::span<const Bytes> argv, bool gives_map_ttl) {
   Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(argv, 0, host_.effects())
                                           : replay_.run_request(argv, 0, host_.effects());
   if (!ran.ok()) return failure("cannot run here");
-  return ran->empty() ? Status(Ok{}) : failure("replied " + printable(*ran, kShownBytes));
+  return ran->empty() ? Status(Ok{}) : failure("replied " + log::error_reply(*ran, kShownBytes));
 }
 
 // Returns whether the command is skipped because it names a key of a map that follows its database.

@@ -265,7 +265,8 @@ class Importer {
     delay_load(server_);
     auto failed = replay_.run_request(argv, db_);
     if (failed.ok() && replay_.has_met_tier_fault())
-      return Error{"the command " + printable(argv[0], kNameShown) + " replied " + *failed};
+      return Error{"the command " + printable(argv[0], kNameShown) + " replied " +
+                   log::error_reply(*failed, failed->size())};
     make_room_after(argv);
     // The other server has carried it out, so it knows more than this one.
     if (failed.ok() && *failed == kSyntaxError) {
@@ -273,15 +274,17 @@ class Importer {
     }
     // Nobody knows which writes of a script are missing after an error.
     if (failed.ok() && !failed->empty() && to_lower(argv[0]).starts_with("eval"))
-      failed = Error{"a script fails with " + printable(*failed, kNameShown)};
+      failed = Error{"a script fails with " + log::error_reply(*failed, kNameShown)};
     if (!failed.ok()) {
-      std::string key =
-          argv.size() > 1 ? " (" + in_quotes(argv[1].substr(0, kNameShown)) + ")" : "";
+      std::string key = argv.size() > 1 && !log::hides_user_data()
+                            ? " (" + in_quotes(argv[1].substr(0, kNameShown)) + ")"
+                            : "";
       return Error{failed.error() + key +
                    ". If this server has no such type, delete the key on the server that wrote the "
                    "file and run BGREWRITEAOF there, or set skip-unsupported-keys to yes"};
     }
-    if (!failed->empty() && failures_++ == 0) first_failure_ = *failed;
+    if (!failed->empty() && failures_++ == 0)
+      first_failure_ = log::error_reply(*failed, failed->size());
     return Ok{};
   }
 

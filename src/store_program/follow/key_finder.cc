@@ -49,8 +49,10 @@ Changes KeyFinder::find(const Changes& changes) {
   connection_.close();
   if (used_at_ms_ >= next_warning_ms_) {
     next_warning_ms_ = used_at_ms_ + kLookupWarningPauseMs;
+    const bool may_quote_row = failure->cause == Failure::kRefused || failure->may_be_content;
     tell_operator("a lookup for follow-tables " + in_quotes(settings_.follow_tables) +
-                  " has failed, so all keys count as changed: " + failure->text);
+                  " has failed, so all keys count as changed: " +
+                  (may_quote_row ? "the database refuses the values of a row" : failure->text));
   }
   found.cover_all();
   return found;
