@@ -107,8 +107,8 @@ Result<Restored> restore_choice(Bucket& bucket, const Choice& choice, const std:
 }
 
 Result<Restored> restore_backup(const std::string& backup, const RestoreRequest& request) {
-  if (!request.wish.history.empty() || !request.wish.shard.empty() || request.is_exact)
-    return Error{"--history, --shard and --exact need an archive, and this is a backup"};
+  if (!request.wish.history.empty() || !request.wish.shard.empty())
+    return Error{"--history and --shard need an archive, and this is a backup"};
   auto directory = open_unfinished(request.dir);
   RETURN_IF_ERROR(directory);
   remove_unfinished(**directory);
@@ -146,7 +146,7 @@ Result<Catalogs> await_exact_point(Bucket& bucket, const RestoreRequest& request
     const ListedHistory* const owner = recent_owner(catalogs->at(choice->shard), wall_clock_ms());
     if (owner == nullptr || choice->time_ms > request.now_ms || owner->since_ms > choice->time_ms ||
         wall_clock_ms() - request.now_ms > kExactWaitMostMs)
-      return Error{shortfall(*choice, choice->end_ms) + ". Without --exact, that is restored"};
+      return Error{shortfall(*choice, choice->end_ms) + ". To restore that, add --inexact"};
     if (!std::exchange(has_told, true))
       fprintf(progress, "waiting until %s has archived that time\n",
               printable(owner->server).c_str());
@@ -164,6 +164,11 @@ Result<Restored> restore(const RestoreRequest& request, FILE* progress) {
   RETURN_IF_ERROR(catalogs);
   Result<Choice> choice = choose(*catalogs, request.wish, request.now_ms);
   RETURN_IF_ERROR(choice);
+  if (const Status still = check_no_moving_keys(*catalogs, choice->time_ms); !still.ok()) {
+    if (request.is_exact)
+      return Error{still.error() + ". Choose another --until, or add --inexact"};
+    fprintf(progress, "warning: %s\n", still.error().c_str());
+  }
   const std::string original = shard_of_original(
       *catalogs, choice->shard, choice->history->slots_at(choice->time_ms), wall_clock_ms());
   warn_of_archive(catalogs->at(original), *choice, request.role, progress);

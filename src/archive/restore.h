@@ -29,7 +29,7 @@ struct RestoreRequest {
   std::string dir;
   Wish wish;
   int64_t now_ms = 0;        // "10m ago" counts from this Unix time.
-  bool is_exact = false;     // It fails unless it reaches the wanted time.
+  bool is_exact = true;      // It fails if writes up to the wanted time may be missing.
   Role role = Role::kGuest;  // or kCopy or kSuccessor, by --as
   // The restore calls this when the log is complete, and before a server can start with it.
   std::function<Status(const Restored&)> prepare = nullptr;

@@ -127,7 +127,7 @@ archive::RestoreRequest restore_request_of(const CommandLine& line, const std::s
           .dir = dir,
           .wish = {flags.until, flags.history, flags.shard},
           .now_ms = wall_clock_ms(),
-          .is_exact = flags.is_exact,
+          .is_exact = !flags.is_inexact,
           .role = flags.as.empty()     ? kGuest
                   : flags.as == "copy" ? kCopy
                                        : kSuccessor};

@@ -73,7 +73,8 @@ RestoreFlags take_restore_flags(FlagTaker taker, bool restores) {
   taken.until = taker.value_of("until");
   taken.history = taker.value_of("history");
   taken.shard = taker.value_of("shard");
-  taken.is_exact = taker.has("exact");
+  taken.is_inexact = taker.has("inexact");
+  if (taker.has("exact") && taken.is_inexact) taker.refuse("exact", "contradicts --inexact");
   taken.as = taker.value_of("as");
   taken.into = taker.value_of("into");
   taker.require(restores, "--restore");

@@ -65,7 +65,9 @@ constexpr ActionFlag kActions[] = {
      "With --restore: \"2027-01-05 14:02:10\", \"10m ago\", or a listed flush."},
     {"--history", Action::kRestore, "With --restore: the history, if several fit."},
     {"--shard", Action::kRestore, "With --restore: the index or id of a cluster's shard."},
-    {"--exact", Action::kRestore, "With --restore: fail if the archive does not reach --until."},
+    {"--exact", Action::kRestore, {}},  // the default
+    {"--inexact", Action::kRestore,
+     "With --restore: accept an earlier point, or one at which keys were moving."},
     {"--as", Action::kRestore, "With --restore: copy or successor, of the original server."},
     {"--into", Action::kRestore,
      "With --restore: add the missing keys to the running redis://host:port."},
@@ -94,9 +96,9 @@ bool reads_archive(Action action) {
          action == Action::kRestore;
 }
 
-constexpr Bytes kFlagsWithoutValue[] = {"--try-failover", "--exact",        "--replace",
-                                        "--keep-expired", "--dry-run",      "--full-scan",
-                                        "--json",         "--print-config", "--print-indexes"};
+constexpr Bytes kFlagsWithoutValue[] = {
+    "--try-failover", "--exact",     "--inexact", "--replace",      "--keep-expired",
+    "--dry-run",      "--full-scan", "--json",    "--print-config", "--print-indexes"};
 
 // The flags of trials, archives and --check-redis are sorted like options, since most of them have
 // values.

@@ -46,7 +46,7 @@ struct ClusterTrial {
 // The flags of --restore. A text is empty if its flag was not given.
 struct RestoreFlags {
   std::string until, history, shard;
-  bool is_exact = false;
+  bool is_inexact = false;
   std::string as;  // "copy" or "successor"
 
   std::string into, match;

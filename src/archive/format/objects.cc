@@ -179,6 +179,8 @@ std::string encode_history(const VersionId& id, const History& history) {
     }
   }
   for (const auto& [time_ms, slots] : history.slot_changes) text.add("slots", time_ms, slots);
+  for (const auto& [after_ms, until_ms] : history.moving_spans)
+    text.add("moving", after_ms, until_ms);
   return text.finish();
 }
 
@@ -202,6 +204,8 @@ Result<History> decode_history(const VersionId& id, Bytes object) {
               history.end_salt);
     read_flush(line, history.flushes);
     read_slot_change(line, history.slot_changes);
+    if (MovingSpan span; line.read("moving", span.after_ms, span.until_ms))
+      history.moving_spans.push_back(span);
   });
   RETURN_IF_ERROR(read);
   return history;

@@ -88,6 +88,11 @@ struct SlotChange {
   std::string slots;  // They are written as in "0-5460,6000".
 };
 
+// Keys may have been leaving the master of a shard after the first time, and up to the second.
+struct MovingSpan {
+  int64_t after_ms = 0, until_ms = 0;
+};
+
 // Tells why a history has ended. Manifests store these numbers, so their order must stay.
 enum class EndReason : uint8_t {
   kOpen,     // The history goes on, or its server was killed.
@@ -98,7 +103,7 @@ enum class EndReason : uint8_t {
 
 // This is the content of a history's manifest.
 struct History {
-  static constexpr size_t kFlushesMax = 1000, kSlotChangesMax = 256;
+  static constexpr size_t kFlushesMax = 1000, kSlotChangesMax = 256, kMovingSpansMax = 256;
   static constexpr uint64_t kVersionsKept = 2;
   static constexpr int64_t kSignsMissed = 3;  // After so many, its master is gone.
 
@@ -127,6 +132,7 @@ struct History {
 
   std::vector<Flush> flushes;
   std::vector<SlotChange> slot_changes;
+  std::vector<MovingSpan> moving_spans = {};
 
   std::string slots_at(int64_t time_ms) const;
   // Returns the argument of --until that restores everything before this flush.

@@ -72,7 +72,8 @@ void fuzz_objects(Bytes input) {
                         .ancestors = {name},
                         .parent = name,
                         .flushes = {{1, 2, {3, 4}, 5}, {}},
-                        .slot_changes = {{6, "0-5,7"}}};
+                        .slot_changes = {{6, "0-5,7"}},
+                        .moving_spans = {{5, 6}}};
   fuzz_manifest(VersionId{name, 3}, history, encode_history, decode_history, input);
 
   std::string object, buffer;

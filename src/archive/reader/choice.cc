@@ -143,7 +143,9 @@ struct ShardClaim {
   SlotSet slots = {};
   int64_t since_ms = kNewestMs;
   int64_t heard_ms = 0;
-  int64_t gone_ms = 0;  // By this time it had stopped, or missed three signs.
+  int64_t gone_ms = 0;       // By this time it had stopped, or missed three signs.
+  bool loses_keys = false;   // Keys were leaving it for another shard.
+  SlotSet given_slots = {};  // It had owned them before.
 };
 
 ShardClaim claim_at(const std::string& id, const Catalog& catalog, int64_t time_ms) {
@@ -164,6 +166,12 @@ ShardClaim claim_at(const std::string& id, const Catalog& catalog, int64_t time_
   claim.shard.server = master->server;
   claim.slots = slots_in(claim.shard.slots);
   const int64_t at_ms = std::min(time_ms, master->until_ms);
+  claim.loses_keys = std::ranges::any_of(master->moving_spans, [&](const MovingSpan& span) {
+    return span.after_ms < time_ms && at_ms <= span.until_ms;
+  });
+  for (const SlotChange& change : master->slot_changes) {
+    if (change.time_ms <= time_ms) claim.given_slots |= slots_in(change.slots) & ~claim.slots;
+  }
   for (size_t i = 1; i < master->slot_changes.size(); i++)
     claim.shard.is_migrating |= std::abs(master->slot_changes[i].time_ms - at_ms) <= kMigrationMs;
   return claim;
@@ -180,6 +188,14 @@ bool is_replaced(const ShardClaim& own, const std::vector<ShardClaim>& all, int6
     if (other.since_ms <= own.since_ms) left &= ~other.slots;
   }
   return left.none();
+}
+
+std::vector<ShardClaim> claims_at(const Catalogs& catalogs, int64_t time_ms) {
+  std::vector<ShardClaim> claims;
+  for (const auto& [id, catalog] : catalogs) {
+    if (!id.empty()) claims.push_back(claim_at(id, catalog, time_ms));
+  }
+  return claims;
 }
 
 Status read_until(const Catalogs& catalogs, Bytes until, int64_t now_ms, Choice& choice) {
@@ -311,10 +327,7 @@ Result<const ListedHistory*> history_at(const Catalog& catalog, int64_t time_ms)
 // A shard keeps its number even if the time lies in a gap of its archive, so that no other shard is
 // restored in its place.
 std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms) {
-  std::vector<ShardClaim> claims;
-  for (const auto& [id, catalog] : catalogs) {
-    if (!id.empty()) claims.push_back(claim_at(id, catalog, time_ms));
-  }
+  const std::vector<ShardClaim> claims = claims_at(catalogs, time_ms);
   std::vector<ShardSlots> shards;
   for (const ShardClaim& claim : claims) {
     shards.push_back(claim.shard);
@@ -337,6 +350,24 @@ Status check_all_slots(const Catalogs& catalogs) {
   return Error{
       std::to_string(kSlots - slots.count()) +
       " slots are in no shard: a master has not archived yet, or its object in shards/ is missing"};
+}
+
+Status check_no_moving_keys(const Catalogs& catalogs, int64_t time_ms) {
+  const std::vector<ShardClaim> claims = claims_at(catalogs, time_ms);
+  SlotSet given, owned;
+  for (const ShardClaim& claim : claims) {
+    given |= claim.given_slots;
+    if (is_replaced(claim, claims, time_ms)) continue;
+    owned |= claim.slots;
+    if (claim.loses_keys) {
+      return Error{"keys were moving out of the shard " + claim.shard.id +
+                   " at that time, so some may be in no shard"};
+    }
+  }
+  const size_t lost = (given & ~owned).count();
+  if (lost == 0) return Ok{};
+  return Error{formatted(
+      "{} slots had left their shard at that time, and no other has archived their keys", lost)};
 }
 
 Result<std::vector<std::string>> all_shards(const Catalogs& catalogs, const std::string& until,

@@ -29,6 +29,11 @@ std::vector<ShardSlots> shards_at(const Catalogs& catalogs, int64_t time_ms);
 // Fails if some slot has never belonged to any of these shards, since a shard may then be missing.
 Status check_all_slots(const Catalogs& catalogs);
 
+// Each shard goes by its own clock, and its archive ends at its own point. So a key that was moving
+// at that time may have left one shard, and not have reached the other. This fails if that can be:
+// if keys were leaving some shard, or if slots have left one and are in no other.
+Status check_no_moving_keys(const Catalogs& catalogs, int64_t time_ms);
+
 // Says what a restore fetches. The pointers point into the catalogs.
 struct Choice {
   std::string shard;

@@ -37,6 +37,7 @@ class HistorySource {
   // REQUIRES: the log has listed the files of the first base.
   virtual std::vector<std::string> ancestors() const = 0;
   virtual std::vector<SlotChange> slot_changes() const = 0;
+  virtual std::vector<MovingSpan> moving_spans() const = 0;
   virtual bool is_takeover() const = 0;
 
   // Looks at the log, the replicas and the server's role again, and returns the result.

@@ -398,6 +398,7 @@ Status HistoryWriter::put_next_manifest() {
 // Each manifest gets a new name, because a name never changes its content (L2).
 Status HistoryWriter::put_manifest() {
   history_.slot_changes = source_.slot_changes();
+  history_.moving_spans = source_.moving_spans();
   history_.keep_ms = schedule_.keep_ms.load();
   history_.sign_ms = schedule_.sign_ms.load();
   version_++;

@@ -28,6 +28,7 @@ struct ScriptedMaster final : HistorySource {
   const std::string& shard() const override { return no_shard; }
   std::vector<std::string> ancestors() const override { return earlier; }
   std::vector<SlotChange> slot_changes() const override { return {}; }
+  std::vector<MovingSpan> moving_spans() const override { return {}; }
   Progress update() override { return progress; }
   bool serves() const override { return has_lease; }
   void end(EndReason end_reason) override {

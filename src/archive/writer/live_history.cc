@@ -1,5 +1,6 @@
 #include "archive/writer/live_history.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "archive/owner/standing.h"
@@ -50,6 +51,23 @@ void add_slot_change(std::vector<SlotChange>& changes, SlotChange change) {
     if (duration(at) < duration(shortest)) shortest = at;
   }
   changes.erase(shortest);
+}
+
+// When the list is full, the two spans that are closest to each other become one.
+void add_moving_span(std::vector<MovingSpan>& spans, MovingSpan span) {
+  if (!spans.empty() && spans.back().until_ms >= span.after_ms) {
+    spans.back().until_ms = std::max(spans.back().until_ms, span.until_ms);
+    return;
+  }
+  spans.push_back(span);
+  if (spans.size() <= History::kMovingSpansMax) return;
+  const auto pause = [](auto at) { return at[1].after_ms - at[0].until_ms; };
+  auto closest = spans.begin();
+  for (auto at = closest; at + 1 != spans.end(); ++at) {
+    if (pause(at) < pause(closest)) closest = at;
+  }
+  closest[0].until_ms = closest[1].until_ms;
+  spans.erase(closest + 1);
 }
 
 }  // namespace
@@ -130,14 +148,31 @@ void LiveHistory::advance() {
     tail_->note_break();
     return;
   }
-  const bool has_new_slots =
-      slot_changes_.empty() ? !shard_.empty() : slot_changes_.back().slots != now.slots;
-  if (has_new_slots) add_slot_change(slot_changes_, {time.unix_ms, now.slots});
+  if (!shard_.empty()) sample_slots(now);
   if (tail_->is_broken()) {
     progress_.end_reason = EndReason::kBroken;
     now = {tail_->written(), waiting_.time, waiting_.slots};
   }
   acknowledge(std::move(now));
+}
+
+// Keys leave a master while a slot is migrating, and just before a sample finds a slot gone.
+void LiveHistory::sample_slots(const Point& now) {
+  const int64_t now_ms = now.time.unix_ms;
+  const int64_t last_ms = std::exchange(sampled_ms_, now_ms);
+  const bool is_first = slot_changes_.empty();
+  bool has_lost_slots = false;
+  if (is_first || slot_changes_.back().slots != now.slots) {
+    has_lost_slots =
+        !is_first && (slots_in(slot_changes_.back().slots) & ~slots_in(now.slots)).any();
+    add_slot_change(slot_changes_, {now_ms, now.slots});
+  }
+  const auto view = server_.cluster.cluster->view();
+  if (std::ranges::contains(view->open_slots, false, &OpenSlot::is_importing)) {
+    add_moving_span(moving_spans_, {is_first ? now_ms - 1 : last_ms, now_ms});
+  } else if (has_lost_slots) {
+    add_moving_span(moving_spans_, {last_ms, now_ms - 1});
+  }
 }
 
 // Under load the synchronous replicas never have the newest point yet. So one point is set aside in
@@ -164,6 +199,11 @@ std::vector<std::string> LiveHistory::ancestors() const {
 std::vector<SlotChange> LiveHistory::slot_changes() const {
   const MutexLock lock(mutex_);
   return slot_changes_;
+}
+
+std::vector<MovingSpan> LiveHistory::moving_spans() const {
+  const MutexLock lock(mutex_);
+  return moving_spans_;
 }
 
 void LiveHistory::ask_for_base() { log_.cut(tail_); }

@@ -49,6 +49,7 @@ class LiveHistory final : public HistorySource {
   const std::string& shard() const override { return shard_; }
   std::vector<std::string> ancestors() const override;
   std::vector<SlotChange> slot_changes() const override;
+  std::vector<MovingSpan> moving_spans() const override;
   bool is_takeover() const override { return is_takeover_.load(); }
   Progress update() override;  // The main thread calls it too, since a transfer may take long.
   bool serves() const override;
@@ -64,6 +65,7 @@ class LiveHistory final : public HistorySource {
  private:
   std::optional<EndReason> reason_not_to_begin();
   void advance() NEEDS(mutex_);
+  void sample_slots(const Point& now) NEEDS(mutex_);
   void acknowledge(Point now) NEEDS(mutex_);
 
   Server& server_;
@@ -78,6 +80,8 @@ class LiveHistory final : public HistorySource {
   bool is_named_in_data_ GUARDED_BY(mutex_) = false;
   std::vector<std::string> ancestors_ GUARDED_BY(mutex_);
   std::vector<SlotChange> slot_changes_ GUARDED_BY(mutex_);
+  std::vector<MovingSpan> moving_spans_ GUARDED_BY(mutex_);
+  int64_t sampled_ms_ GUARDED_BY(mutex_) = 0;  // The slots were last looked at then.
   Progress progress_ GUARDED_BY(mutex_);
   Point waiting_ GUARDED_BY(mutex_);  // This point may still wait for the synchronous replicas.
   std::optional<Point> archived_ GUARDED_BY(mutex_);

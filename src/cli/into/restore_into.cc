@@ -65,7 +65,7 @@ class RestoreInto {
 
  private:
   Status copy_dump() {
-    if (!(flags_.until + flags_.history + flags_.shard).empty() || flags_.is_exact)
+    if (!(flags_.until + flags_.history + flags_.shard).empty())
       return Error{"a dump has only one point, so --until, --history and --shard do not apply"};
     std::error_code error;
     fs::create_directory(dir_, error);
