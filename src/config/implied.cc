@@ -25,10 +25,14 @@ bool rules_member_with_keys(const Options& options) {
   return options.has_failover_group() && !options.failover_vote_only;
 }
 
+bool rules_own_dump(const Options& options) {
+  return options.found.may_save_unasked() && !options.dbfilename.empty();
+}
+
 bool rules_only_copy(const Options& options) {
   return options.maxmemory_policy == "noeviction" && !options.appendonly &&
          parse_duration_ms(options.warm_restart).value_or(0) == 0 && !options.failover_vote_only &&
-         !options.found.has_read_only_dir;
+         rules_own_dump(options);
 }
 
 bool rules_container(const Options&) {
@@ -62,9 +66,12 @@ constexpr ImpliedRule kImpliedRules[] = {
      "the last run has ended with the AOF on"},
     {"keep-settings", rules_group, "yes", kBecauseOfGroup},
     {"keep-settings", [](const Options& o) { return o.appendonly; }, "yes", "the AOF is on"},
-    {"save", [](const Options& o) { return o.found.has_redis_conf; }, kRedisSavePoints,
-     "Redis has these save points if its file has no save line"},
+    {"save", [](const Options& o) { return o.found.has_redis_conf && rules_own_dump(o); },
+     kRedisSavePoints, "Redis has these save points if its file has no save line"},
     {"save", rules_only_copy, kRedisSavePoints, "no key is evicted, and the AOF is off"},
+    {"replica-refuses-empty-master",
+     [](const Options& o) { return o.maxmemory_policy != "noeviction"; }, "no",
+     "keys may be evicted"},
     {"maxmemory", rules_group, "75%", kBecauseOfGroup},
     {"maxmemory", rules_container, "75%", "the container or cgroup has a memory limit"},
     {"maxmemory-clients", [](const Options& o) { return o.maxmemory != 0; }, "10%",

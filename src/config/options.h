@@ -218,7 +218,7 @@ struct Options {
   bool import_mode = false;
   bool replica_read_only = true;
   bool replica_serve_stale_data = true;
-  bool replica_refuses_empty_master = false;
+  bool replica_refuses_empty_master = true;
   int64_t replica_priority = 100;  // for Sentinel; 0: never a master
   bool replica_announced = true;
   std::string replica_announce_ip;    // empty: that of the connection
@@ -327,8 +327,12 @@ struct Options {
   struct Found {
     bool has_redis_conf = false;     // The configuration has the syntax of redis.conf.
     bool has_read_only_dir = false;  // The server cannot write to `dir`.
+    bool has_foreign_dump = false;   // Another running server uses dump.rdb.
     bool has_live_aof = false;       // The last run has ended with the AOF on.
     std::optional<FoundMember> member;
+
+    // Whether the server may write dump.rdb although no option or command asks for that.
+    bool may_save_unasked() const { return !has_read_only_dir && !has_foreign_dump; }
   } found;
 
   // `name` is the option's name in its row, and no alias.

@@ -130,7 +130,7 @@ const Option kReplicationTable[] = {
      .runtime = Runtime::kLocal,
      .ours = true,
      .doc = "A plain replica keeps its keys if its master comes back with a new history, and with "
-            "less than half as many."},
+            "less than half as many. It is off by default if maxmemory-policy evicts."},
     {.name = "replica-priority",
      .field = &Options::replica_priority,
      .max = INT_MAX,

@@ -81,6 +81,8 @@ int check_configuration(CommandLine& line) {
   if (has_script) print(stores.scripts);
   if (!stores.problems.empty()) return 1;
   line.notes.insert(line.notes.end(), stores.notes.begin(), stores.notes.end());
+  line.options.found = obstacles.in_directory;
+  imply_options(line.options);
   for (const ImpliedOption& implied : implied_options(line.options))
     line.notes.push_back("implied: " + implied.line() + ", because " + std::string(implied.reason));
   return print(join(line.notes, "\n") + (line.notes.empty() ? "" : "\n") +

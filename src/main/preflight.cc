@@ -24,6 +24,7 @@
 #include "config/option_table.h"
 #include "config/secret_file.h"
 #include "io/sockets.h"
+#include "main/data_directory.h"
 #include "main/descriptors.h"
 #include "net/tls_reloader.h"
 #include "persist/aof/files/log_backup.h"
@@ -138,8 +139,9 @@ Status try_nodes_file(const Options& options) {
   return Error{path + ": " + view.error() + ". Fix the file, or remove it to start a new node"};
 }
 
+// inspect_data_directory() has checked an AOF that is implied.
 Status try_log_directory(const Options& options) {
-  if (!options.appendonly) return Ok{};
+  if (!options.appendonly || !options.is_written("appendonly")) return Ok{};
   const std::string directory = options.dir + (access("log", F_OK) == 0 ? "/log" : "");
   const int error = error_of_creating_in(directory);
   if (error == 0) return Ok{};
@@ -188,6 +190,9 @@ PreflightReport run_preflight_checks(Options options) {
     add("dir " + options.dir + ": " + entered.error());
     return found;
   }
+  if (const Status inspected = inspect_data_directory(options); !inspected.ok())
+    add(inspected.error());
+  found.in_directory = options.found;
   log::set_level(log::Level::kWarning);  // such as that a certificate has expired
   for (const auto step :
        {try_logfile, try_descriptors, try_ports, try_bind, try_unixsocket, try_tls,

@@ -16,6 +16,7 @@ struct PreflightReport {
   // server.
   std::vector<std::string> of_this_user;
   std::vector<std::string> warnings;  // They do not prevent a start.
+  Options::Found in_directory;        // what a start would find
 };
 
 // Changes the working directory to `dir`, as a start does.

@@ -51,6 +51,7 @@
 #include "keyspace/maps/shard_maps.h"
 #include "main/crash_report.h"
 #include "main/daemon.h"
+#include "main/data_directory.h"
 #include "main/descriptors.h"
 #include "main/map_digest_check.h"
 #include "main/memory_trimmer.h"
@@ -355,6 +356,7 @@ Result<LedgerStart> enter_with_kept_settings(const Configuration& configuration,
   if (options.dir.empty()) options.dir = ".";
   if (Status entered = enter_directory(options); !entered.ok())
     return Error{"dir " + options.dir + ": " + entered.error()};
+  RETURN_IF_ERROR(inspect_data_directory(options));
   Result<LedgerStart> kept = LedgerStart::load(configuration, options, users, notes);
   apply_log_options(options);
   if (kept.ok()) RETURN_IF_ERROR(find_own_entry(options, users));
@@ -370,6 +372,7 @@ Status load_and_start(const sigset_t& signals, Daemon& daemon, const Options& op
   Status started = services.replicator.start(services.keeper.checkpoint());
   if (started.ok() && services.bus != nullptr)
     started = services.bus->start(services.keeper.is_snapshot());
+  if (started.ok()) note_kind_of_run(options);
   if (started.ok()) services.keeper.unmark_snapshot();
   if (started.ok()) started = services.archiver.start();
   return started;
@@ -487,6 +490,7 @@ int run_server(const CommandLine& line, const CommandTable& commands, acl::UserL
   std::vector<std::string> notes = line.notes;
   Result<LedgerStart> kept = enter_with_kept_settings(configuration, options, users, notes);
   if (!kept.ok()) return fail_start({}, kept.error());
+  const Descriptor claim = claim_dump_file(options, notes);
   Daemon daemon(options);
   if (!prepare_process(options, notes, daemon)) return 1;
   const size_t cpus = available_cpus();

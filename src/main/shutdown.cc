@@ -369,12 +369,19 @@ Status Shutdown::save() {
   const ShutdownFlags flags = this->flags();
   if (server_.lifecycle.is_replacing()) return Ok{};  // the files have the keys from before
   const OptionsReadGuard reads(server_.options);
-  const bool saves = (flags.save || !server_.options.current().save.empty()) && !flags.nosave;
+  const Options& options = server_.options.current();
+  const bool saves = (flags.save || !options.save.empty()) && !flags.nosave;
   // A replica with a bus could be elected later, and bring back what its master has overwritten.
   const bool may_be_outdated = server_.cluster.has_bus() && server_.replication.is_replica.load();
-  const bool stays_warm = !saves && !flags.nosave && !server_.aof.on.load() && !may_be_outdated &&
-                          *parse_duration_ms(server_.options.current().warm_restart) > 0;
-  tell_of_last_step((saves || stays_warm) && !server_.lifecycle.hurries(), server_.aof.on.load());
+  const bool has_no_copy = !saves && !flags.nosave && !server_.aof.on.load();
+  const bool wants_warm = *parse_duration_ms(options.warm_restart) > 0;
+  const bool stays_warm = has_no_copy && wants_warm && !may_be_outdated;
+  // The next start would load the dump.rdb of this run, and bring its old values back.
+  const bool has_old_dump = has_no_copy && !options.is_written("save") &&
+                            options.found.may_save_unasked() && saver_.is_dump_own();
+  const bool renews = has_old_dump && !wants_warm;
+  tell_of_last_step((saves || stays_warm || renews) && !server_.lifecycle.hurries(),
+                    server_.aof.on.load());
   replicator_.note_end();
   Status saved = keeper_.settle();
   if (!saved.ok()) log::warning("aof", "cannot flush the AOF at shutdown: {}", saved.error());
@@ -387,6 +394,11 @@ Status Shutdown::save() {
   if (saved.ok() && stays_warm && !server_.lifecycle.hurries()) {
     const InterruptHandler exits(nullptr);
     has_stored_all_ = leave_warm_snapshot(server_);
+  }
+  if (saved.ok() && has_old_dump && !server_.lifecycle.hurries()) {
+    const InterruptHandler exits(nullptr);
+    if (renews) has_stored_all_ = saver_.save().ok();
+    if (!renews || !has_stored_all_) saver_.retire_dump();
   }
   if (server_.aof.on.load()) has_stored_all_ = is_logged;
   return flags.force || flags.nosave || server_.lifecycle.hurries() ? Ok{} : std::move(saved);

@@ -32,7 +32,7 @@ Result<std::unique_ptr<FileWriter>> FileWriter::create(const std::string& path,
   if (path.empty()) return Error{"there is no file to save to: `dbfilename` is empty"};
   const std::string directory = path.substr(0, path.rfind('/') + 1);  // with its slash, or empty
   std::string temporary = formatted("{}temp-{}{}.rdb", directory, temporary_tag, getpid());
-  const int file = open(temporary.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+  const int file = open(temporary.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, kDumpFileMode);
   if (file < 0) return Error{"cannot create " + temporary + ": " + strerror(errno)};
   return std::unique_ptr<FileWriter>(new FileWriter(path, std::move(temporary), file, form));
 }

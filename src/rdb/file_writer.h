@@ -20,6 +20,8 @@
 
 namespace cobnut::rdb {
 
+constexpr int kDumpFileMode = 0640;  // as for the AOF
+
 class FileWriter {
  public:
   // `temporary_tag` goes into the temporary name, since two files may be written at a time.

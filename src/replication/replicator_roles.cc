@@ -66,7 +66,7 @@ void Replicator::judge() {
 }
 
 bool Replicator::follow(const std::string& host, int64_t port) {
-  return follow({.host = host, .port = port});
+  return follow({.host = host, .port = port, .has_consent = true});
 }
 
 void Replicator::follow_node(const std::string& id, const std::string& host, int64_t port) {
@@ -99,7 +99,9 @@ bool Replicator::follow(const MasterLink::Master& master) {
     const MutexLock lock(mutex_);
     const bool is_same = stats_.master_host == master.host && stats_.master_port == master.port &&
                          stats_.master_id == master.id;
-    if (!was_master && is_same) return false;
+    const bool ends_refusal =
+        master.has_consent && stats_.link != LinkState::kConnected && loader_.refuses_master();
+    if (!was_master && is_same && !ends_refusal) return false;
     is_other_node = !master.id.empty() && stats_.master_id != master.id;
     if (was_master) has_history_ = false;  // until the thread knows the last offset
     show_link_down();
@@ -265,7 +267,7 @@ void Replicator::advance_failover(int64_t now_ms) {
         const MutexLock lock(mutex_);
         if (failover_.state() != FailoverCommand::State::kHandsOver) return;  // ABORT came first
       }
-      follow({.host = to.address, .port = to.port, .takes_over = true});
+      follow({.host = to.address, .port = to.port, .takes_over = true, .has_consent = true});
     });
   } else {
     log::info("replication", "Failover aborted: no replica caught up in time");

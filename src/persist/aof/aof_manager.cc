@@ -16,6 +16,7 @@
 #include "persist/aof/compactor/unlogged_maps.h"
 #include "persist/aof/files/log_backup.h"
 #include "persist/aof/files/off_mark.h"
+#include "persist/aof/replay/last_run.h"
 #include "persist/aof/replay/log_start.h"
 #include "persist/aof/replay/redis_files.h"
 #include "persist/snapshot/aof_import.h"
@@ -34,6 +35,24 @@ OnCorruption on_corruption(LogCorrupt option) {
   return option == LogCorrupt::kCut    ? OnCorruption::kCut
          : option == LogCorrupt::kSkip ? OnCorruption::kSkip
                                        : OnCorruption::kStop;
+}
+
+// An AOF that is only implied goes on with no log that the last run did not use.
+Result<std::unique_ptr<LogDirectory>> open_at_start(const Options& options) {
+  if (options.is_written("appendonly")) return LogDirectory::open(directory_of(options));
+  if (!options.found.has_live_aof) RETURN_IF_ERROR(move_outdated_log_away(options.dir));
+  auto opened = LogDirectory::open(directory_of(options));
+  if (opened.ok()) return opened;
+  return Error{opened.error() + ". To start without the AOF, set appendonly no"};
+}
+
+// Returns false if there are no append-only files of Redis to load.
+Result<bool> import_at_start(Server& server, const Options& options) {
+  if (!options.is_written("appendonly") && is_redis_aof_older_than_snapshots(options)) return false;
+  return import_aof(server, options.dir,
+                    {.directory = options.appenddirname,
+                     .name = options.appendfilename,
+                     .cuts_torn_end = options.aof_load_truncated});
 }
 
 void warn_of_turned_off_log(const Options& options) {
@@ -82,7 +101,7 @@ Status AofManager::load_at_start(DumpSaver& saver) {
     if (newer == directory_of(options)) dump_at_start_ = fingerprint_of(dump_path(options));
     return saver.load_at_start(&checkpoint_);
   }
-  auto directory = LogDirectory::open(directory_of(options));
+  auto directory = open_at_start(options);
   RETURN_IF_ERROR(directory);
   if (options.archive_url.empty()) {
     LogTail::remove_links(directory_of(options));
@@ -111,10 +130,7 @@ Status AofManager::load_at_start(DumpSaver& saver) {
     if (newer.empty() && was_turned_off) warn_of_turned_off_log(options);
     return Ok{};
   }
-  const AofImportOptions names{.directory = options.appenddirname,
-                               .name = options.appendfilename,
-                               .cuts_torn_end = options.aof_load_truncated};
-  auto imported = import_aof(server_, options.dir, names);
+  auto imported = import_at_start(server_, options);
   RETURN_IF_ERROR(imported);
   if (!*imported) {
     RETURN_IF_ERROR(saver.load_at_start(&checkpoint_));
@@ -421,6 +437,8 @@ Status AofManager::follow(const Options& before, const Options& after) {
     copy_options(before);
     return status;
   }
+  if (after.appendonly && (!before.appendonly || after.dir != before.dir))
+    note_log_use(after.dir, true);
   server_.aof.gates_replies.store(after.appendonly && always_.load());
   // Every waiting client checks whether it still has to wait.
   server_.positions_moved();

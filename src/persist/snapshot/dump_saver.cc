@@ -9,12 +9,13 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/files.h"
+#include "base/format.h"
 #include "base/log.h"
 #include "base/machine_memory.h"
 #include "base/numbers.h"
 #include "base/text.h"
 #include "base/yield.h"
-#include "config/option_checks.h"
 #include "config/option_table.h"
 #include "executor/locks/shard_guard.h"
 #include "executor/stores/outbox_records.h"
@@ -23,6 +24,7 @@
 #include "persist/snapshot/dump_file.h"
 #include "persist/snapshot/staged_dump.h"
 #include "persist/snapshot/warm_snapshot.h"
+#include "rdb/crc64.h"
 #include "server_state/compression.h"
 #include "server_state/loaded_hashes.h"
 
@@ -36,23 +38,13 @@ constexpr int64_t kSnapshotFirstMs = 1000;  // that BGSAVE waits for one that wa
 
 int64_t now_s() { return wall_clock_ms() / 1000; }
 
-std::string age_in_words(int64_t seconds) {
-  constexpr std::pair<int64_t, const char*> kUnits[] = {
-      {86'400, " days"}, {3600, " hours"}, {60, " minutes"}};
-  for (const auto& [size, name] : kUnits) {
-    if (seconds >= 2 * size) return to_text(seconds / size) + name;
-  }
-  return seconds == 1 ? "1 second" : to_text(std::max<int64_t>(seconds, 0)) + " seconds";
-}
-
-// If nothing saves, and there is no AOF, every start loads the same file.
-void warn_of_stale_dump(const Options& options, const std::string& path) {
+// Tells a file from each one that takes its place. 0: there is none.
+uint64_t stamp_of_dump(const std::string& path) {
   struct stat about {};
-  if (options.appendonly || saves_dump(options) || stat(path.c_str(), &about) != 0) return;
-  log::warning("save",
-               "{} was written {} ago, and no save point renews it: each start brings its old "
-               "values back. Delete the file, or set save or appendonly",
-               path, age_in_words(now_s() - about.st_mtime));
+  if (stat(path.c_str(), &about) != 0) return 0;
+  const uint64_t parts[] = {about.st_dev, about.st_ino, static_cast<uint64_t>(about.st_mtim.tv_sec),
+                            static_cast<uint64_t>(about.st_mtim.tv_nsec)};
+  return rdb::crc64(0, {reinterpret_cast<const char*>(parts), sizeof parts}) | 1;
 }
 
 }  // namespace
@@ -92,9 +84,10 @@ void DumpSaver::discard_bgsave() {
 
 Status DumpSaver::adopt(StagedDump& dump) {
   discard_bgsave();
-  Status replaced = dump.replace();
-  if (replaced.ok()) server_.saving.changes_saved.store(changes());
-  return replaced;
+  RETURN_IF_ERROR(dump.replace());
+  own_stamp_.store(stamp_of_dump(dump_path(server_.options.current())));
+  server_.saving.changes_saved.store(changes());
+  return Ok{};
 }
 
 Status DumpSaver::save() {
@@ -108,9 +101,23 @@ Status DumpSaver::save() {
     log::warning("save", "saving failed: {}", written.error());
     return written;
   }
+  own_stamp_.store(stamp_of_dump(path));
   saved(before);
   log::info("save", "{} is written ms={}", path, monotonic_clock_ms() - began_ms);
   return written;
+}
+
+bool DumpSaver::is_dump_own() {
+  discard_bgsave();
+  const uint64_t stamp = stamp_of_dump(dump_path(server_.options.current()));
+  return stamp != 0 && stamp == own_stamp_.load();
+}
+
+void DumpSaver::retire_dump() {
+  const std::string path = dump_path(server_.options.current()), away = path + ".outdated";
+  if (const Status moved = rename_durably(path, away); !moved.ok())
+    return log::warning("save", "the next start brings old values back: {}", moved.error());
+  log::info("save", "{} lacks the last changes, so it is moved to {}", path, away);
 }
 
 Status DumpSaver::reload(const Reload& how) {
@@ -138,7 +145,7 @@ Status DumpSaver::load_at_start(std::optional<ReplicationCheckpoint>* checkpoint
     return Error{loaded.error() +
                  "; to start without it, move the file away, or name another dbfilename"};
   }
-  warn_of_stale_dump(options, path);
+  own_stamp_.store(stamp_of_dump(path));
   return Ok{};
 }
 
@@ -267,7 +274,9 @@ Status DumpSaver::write_bgsave(bool* has_met_reserve) {
   drop_cached_pages(path_);  // Otherwise replace() would free them all in one system call.
   const MutexLock lock(replacing_);
   if (cancelled_.load()) return Error{"cancelled"};
-  return (*file)->replace();
+  RETURN_IF_ERROR((*file)->replace());
+  own_stamp_.store(stamp_of_dump(path_));
+  return Ok{};
 }
 
 // Writes may be refused until the next attempt. So the pause grows only with what an attempt costs.
@@ -421,8 +430,9 @@ void DumpSaver::give_up_if_stalled() {
 
 void DumpSaver::report_stall() {
   if (!has_unreported_stall_.exchange(false)) return;
-  const std::string why = "its disk has made no progress for " +
-                          age_in_words(SnapshotWriter::kStallMs / 1000) + " while writes waited";
+  const std::string why =
+      formatted("its disk has made no progress for {} seconds while writes waited",
+                SnapshotWriter::kStallMs / 1000);
   const bool is_bgsave = server_.saving.running.load();
   if (const auto snapshot = sync_snapshot_.lock(); snapshot != nullptr && !is_bgsave)
     snapshot->end(Error{why});

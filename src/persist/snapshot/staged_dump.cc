@@ -13,6 +13,7 @@
 #include "base/format.h"
 #include "persist/log_reserve.h"
 #include "persist/snapshot/dump_file.h"
+#include "rdb/file_writer.h"
 
 namespace cobnut {
 namespace {
@@ -20,7 +21,8 @@ namespace {
 // Opens a new, empty file with the permissions that every dump gets, or sets errno.
 Descriptor create_dump_file(const std::string& path) {
   unlink(path.c_str());
-  return Descriptor(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644));
+  return Descriptor(
+      open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, rdb::kDumpFileMode));
 }
 
 // Puts `file` in the place of an empty one, with its permissions. That works only if it was opened

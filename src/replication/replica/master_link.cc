@@ -328,7 +328,8 @@ void MasterLink::begin_loading() {
   log::info("replication", "received the master's snapshot bytes={}", snapshot_->received());
   const int file = snapshot_->release_file();
   snapshot_.reset();
-  const Status begun = parts_.loader.begin(file, sync_id_, sync_offset_, master_.role_epoch);
+  const Status begun =
+      parts_.loader.begin(file, sync_id_, sync_offset_, master_.role_epoch, master_.has_consent);
   if (!begun.ok()) fail(begun.error());
 }
 
@@ -341,6 +342,7 @@ void MasterLink::loaded(SnapshotLoader::Outcome outcome, const std::string& why)
   }
   wait_ms_.reset();
   follows_ = true;
+  master_.has_consent = false;
   needs_full_sync_ = has_left_stream_ = false;
   log_marks_.clear();
   on_disk_ = awaited_on_disk_ = 0;
@@ -368,6 +370,7 @@ void MasterLink::refuse_unsupported(const std::string& why) {
 void MasterLink::begin_stream(int64_t offset) {
   stage_ = Stage::kStream;
   follows_ = true;
+  master_.has_consent = false;
   has_left_stream_ = false;
   wait_ms_.reset();
   stream_.begin(offset);

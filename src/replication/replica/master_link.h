@@ -55,6 +55,9 @@ class MasterLink final : private PeerSocket::Owner {
     // Set during FAILOVER. The other server is then still a replica, and PSYNC asks it to become
     // the master.
     bool takes_over = false;
+    // REPLICAOF or FAILOVER has named it, and the link has not been up since. So its snapshot may
+    // replace any keys.
+    bool has_consent = false;
     std::string id;  // in a cluster, the id of the only node from which data are accepted
   };
   struct Parts {

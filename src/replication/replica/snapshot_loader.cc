@@ -13,6 +13,7 @@
 #include "command_api/changes/effects.h"
 #include "executor/locks/all_shards_lock.h"
 #include "executor/locks/shard_guard.h"
+#include "keyspace/table/scan.h"
 #include "persist/file_bytes.h"
 #include "persist/snapshot/dump_file.h"
 #include "persist/snapshot/staged_dump.h"
@@ -29,8 +30,10 @@ void warn_of_old_dump(const std::string& why) {
 
 }  // namespace
 
-Status SnapshotLoader::begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch) {
+Status SnapshotLoader::begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch,
+                             bool has_consent) {
   DEBUG_ASSERT(!runs());
+  has_consent_ = has_consent;
   checkpoint_ = {id, offset, 0};
   stops_.store(false);
   auto started = start_thread("sync-load", [this, file, role_epoch] { run(file, role_epoch); });
@@ -88,6 +91,7 @@ std::optional<SnapshotLoader::End> SnapshotLoader::refusal_of(
   if (info->unsupported.keys() > 0 && !server_.options.current().skip_unsupported_keys)
     return End{Outcome::kUnsupported, info->unsupported.refusal()};
   const Status has_keys = refuse_empty_master(info->keys);
+  refuses_master_.store(!has_keys.ok());
   if (!has_keys.ok()) return End{Outcome::kRefused, has_keys.error()};
   return std::nullopt;
 }
@@ -95,17 +99,48 @@ std::optional<SnapshotLoader::End> SnapshotLoader::refusal_of(
 // Clients write to a master as soon as it is back, so it need not be quite empty. It stays refused
 // while they fill it. With a bus, an empty node becomes no master anyway.
 Status SnapshotLoader::refuse_empty_master(uint64_t its_keys) {
-  if (!server_.options.current().replica_refuses_empty_master || server_.cluster.has_bus() ||
-      checkpoint_.id == server_.replication.replication->stats().id)
+  if (has_consent_) refused_id_.clear();
+  if (has_consent_ || !server_.options.current().replica_refuses_empty_master ||
+      server_.cluster.has_bus() || checkpoint_.id == server_.replication.replication->stats().id)
     return Ok{};
   uint64_t own_keys = 0;
   for (const Shard* shard : server_.shards) own_keys += shard->keyspace.stats().keys.get();
-  if (2 * its_keys >= own_keys && checkpoint_.id != refused_id_) return Ok{};
+  const bool is_known = checkpoint_.id == refused_id_;
+  if (!is_known && (own_keys <= 2 * its_keys || !has_more_lasting_keys_than(2 * its_keys)))
+    return Ok{};
   refused_id_ = checkpoint_.id;
   return Error{
       formatted("the master has a new history and {} keys, while this replica has {}. REPLICAOF NO "
-                "ONE keeps them, and CONFIG SET replica-refuses-empty-master no gives them up",
-                its_keys, own_keys)};
+                "ONE keeps them, and REPLICAOF {} gives them up",
+                its_keys, own_keys, server_.options.current().replicaof)};
+}
+
+// A master may rightly come back without the other keys: those that have expired meanwhile, and
+// those of maps that evict, have a store, or have no persistence.
+bool SnapshotLoader::has_more_lasting_keys_than(uint64_t keys) {
+  constexpr size_t kKeysOfSlice = 256;
+  uint64_t lasting = 0;
+  for (size_t i = 0; i < server_.shards.size(); i++) {
+    const Keyspace& keyspace = server_.shards[i]->keyspace;
+    const uint64_t end = scan_cursor_at(keyspace.first_slot() + keyspace.slot_count());
+    for (int db = 0; db < keyspace.databases(); db++) {
+      const auto count = [&](Bytes key, const Entry&) {
+        const MapPolicy& map = server_.maps.in_force().policy_of(db, key);
+        const bool evicts = map.names_eviction && map.evicts();
+        if (!evicts && map.is_logged && server_.maps.store_of_key(db, key) == nullptr) lasting++;
+      };
+      uint64_t cursor = scan_cursor_at(keyspace.first_slot());
+      const auto scan = [&] {
+        cursor =
+            keyspace.size(db) == 0 ? end : keyspace.reader(db).scan(cursor, kKeysOfSlice, count);
+      };
+      do {
+        with_shard(server_, i, scan, &stops_);
+        if (lasting > keys) return true;
+      } while (cursor != end && !stops_.load());
+    }
+  }
+  return false;
 }
 
 // Returns null if there are no save points, or if the file cannot be written to disk.

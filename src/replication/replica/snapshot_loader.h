@@ -53,9 +53,13 @@ class SnapshotLoader {
 
   bool runs() const { return thread_.joinable(); }
   // Starts to load `file`, and takes ownership of it. The file is a snapshot of replication id `id`
-  // at `offset`. The load stops if the role epoch changes.
+  // at `offset`. The load stops if the role epoch changes. Without `has_consent`, it refuses a
+  // master that has lost its keys.
   // REQUIRES: !runs().
-  Status begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch);
+  Status begin(int file, const std::string& id, int64_t offset, uint64_t role_epoch,
+               bool has_consent);
+  // Whether the last snapshot was refused because its master has lost its keys. Any thread.
+  bool refuses_master() const { return refuses_master_.load(); }
   // Asks the load to stop as soon as it can, with outcome kAbandoned or kHalf. Any thread may call
   // it.
   void stop() { stops_.store(true); }
@@ -70,6 +74,7 @@ class SnapshotLoader {
   End load(int file, uint64_t role_epoch);
   std::optional<End> refusal_of(int file, const std::function<bool()>& goes_on);
   Status refuse_empty_master(uint64_t its_keys);
+  bool has_more_lasting_keys_than(uint64_t keys);
   std::unique_ptr<StagedDump> stage_dump(int file);
   End replace_all(int file, StagedDump* dump);
   Status load_keys(int file);
@@ -83,6 +88,8 @@ class SnapshotLoader {
   // The snapshot's replication id and offset. The loader's thread adds the selected database.
   ReplicationCheckpoint checkpoint_;
   std::string refused_id_;  // the history that replica-refuses-empty-master has last refused
+  bool has_consent_ = false;
+  std::atomic<bool> refuses_master_{false};
   Thread thread_;
   std::atomic<bool> stops_{false};
 };

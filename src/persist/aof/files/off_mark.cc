@@ -63,15 +63,19 @@ int remove_off_mark(const LogDirectory& directory) {
 }
 
 // Damage in a log that is too old keeps nobody from a newer dump.rdb, so it is passed over here.
-bool is_dump_newer(const Options& options, const std::string& directory) {
+bool is_turned_off(const std::string& directory) {
   const OffMark mark = read_off_mark(directory);
   if (mark.last == 0) return false;
-  const std::string dump = fingerprint_of(dump_path(options));
-  if (dump.empty() || dump == mark.dump) return false;
   std::vector<uint32_t> numbers;
   if (numbers_in(directory, &numbers) == 0 && numbers.empty()) return true;  // somebody tidied up
   auto log = LogReader::open(directory, {.on_corruption = OnCorruption::kSkip});
   return log.ok() && !(*log)->files().empty() && (*log)->files().back().number <= mark.last;
+}
+
+bool is_dump_newer(const Options& options, const std::string& directory) {
+  if (!is_turned_off(directory)) return false;
+  const std::string dump = fingerprint_of(dump_path(options));
+  return !dump.empty() && dump != read_off_mark(directory).dump;
 }
 
 }  // namespace cobnut::aof

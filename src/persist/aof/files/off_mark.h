@@ -33,6 +33,8 @@ OffMark read_off_mark(const std::string& directory);
 int write_off_mark(const LogDirectory& directory, const OffMark& mark);
 int remove_off_mark(const LogDirectory& directory);
 
+// Whether the log that a start would read has been turned off.
+bool is_turned_off(const std::string& directory);
 // Whether dump.rdb was written after the log that a start would read had been turned off.
 bool is_dump_newer(const Options& options, const std::string& directory);
 

@@ -8,6 +8,7 @@
 
 #include "persist/aof/files/off_mark.h"
 #include "persist/snapshot/dump_file.h"
+#include "persist/snapshot/warm_snapshot.h"
 
 namespace cobnut::aof {
 namespace {
@@ -27,6 +28,10 @@ int64_t files_changed_ns(const std::string& directory) {
     newest = std::max(newest, changed_ns(directory + "/" + std::string(name)));
   });
   return newest;
+}
+
+int64_t snapshots_changed_ns(const Options& options) {
+  return std::max(changed_ns(dump_path(options)), changed_ns(warm_snapshot_path(options)));
 }
 
 // Our own SAVE does not say how much memory was in use.
@@ -59,6 +64,16 @@ std::string log_newer_than_dump(const Options& options) {
   if (files_changed_ns(log) > dump_ns && !is_dump_newer(options, log)) return log;
   std::string directory = options.dir + "/" + options.appenddirname;
   return files_changed_ns(directory) > dump_ns ? directory : std::string();
+}
+
+bool is_log_older_than_snapshots(const Options& options) {
+  return files_changed_ns(options.dir + "/log") < snapshots_changed_ns(options);
+}
+
+bool is_redis_aof_older_than_snapshots(const Options& options) {
+  return std::max(files_changed_ns(options.dir + "/" + options.appenddirname),
+                  changed_ns(options.dir + "/" + options.appendfilename)) <
+         snapshots_changed_ns(options);
 }
 
 }  // namespace cobnut::aof

@@ -1,5 +1,5 @@
-// Finds files that a start does not read, although they are newer than what it reads. The user may
-// want them, so the server warns.
+// Compares the times of the files in `dir`. A start warns of files that it does not read, although
+// they are newer than what it reads. With an implied AOF, it passes over those that are older.
 #pragma once
 
 #include <string>
@@ -14,5 +14,10 @@ std::string newer_redis_file(const Options& options, const LogDirectory& log);
 // The path of an AOF, or of Redis's append-only files, that is newer than dump.rdb. Only a
 // start with appendonly reads them.
 std::string log_newer_than_dump(const Options& options);
+
+// Whether dump.rdb or the snapshot of a warm restart was written after the log, or after Redis's
+// append-only files.
+bool is_log_older_than_snapshots(const Options& options);
+bool is_redis_aof_older_than_snapshots(const Options& options);
 
 }  // namespace cobnut::aof
