@@ -1,4 +1,5 @@
 // The rows of the options about backups on other nodes of a cluster.
+#include <array>
 #include <climits>
 
 #include "config/option_table.h"
@@ -7,6 +8,7 @@ namespace cobnut {
 namespace {
 
 constexpr int64_t kBackupsMax = 6;
+constexpr std::array<Bytes, 3> kPopsWait = {"auto", "yes", "no"};
 
 const Option kBackupRows[] = {
     {.name = "backup-count",
@@ -41,11 +43,13 @@ const Option kBackupRows[] = {
      .doc = "After 5 seconds without confirmation from enough synchronous replicas, waiting "
             "replies become errors and writes are refused. Off: they are acknowledged without it."},
     {.name = "pops-wait-for-backups",
-     .field = &Options::pops_wait_for_backups,
+     .field = enum_field<&Options::pops_wait_for_backups>(),
+     .names = kPopsWait,
      .runtime = Runtime::kShared,
      .ours = true,
-     .doc = "Whether the reply of a pop, such as BRPOP, waits until synchronous replicas have that "
-            "pop. Set no for job queues: a failover then repeats a job instead of losing it."},
+     .doc = "Whether the reply of a pop waits until synchronous replicas have that pop. If it does "
+            "not, a failover repeats a job instead of losing it; auto: blocking pops such as BRPOP "
+            "do not wait, and others do."},
     {.name = "failover-after",
      .field = &Options::failover_after,
      .unit = OptionUnit::kMilliseconds,

@@ -22,6 +22,7 @@ enum class LogTimeFormat : int { kLegacy, kIso8601, kMilliseconds };
 enum class Allocator : int { kPooled, kStandard };
 enum class LogCorrupt : int { kStop, kCut, kSkip };
 enum class PropagationErrors : int { kIgnore, kPanic, kPanicOnReplicas };
+enum class PopsWait : uint8_t { kAuto, kYes, kNo };  // kAuto: all but the blocking commands wait
 enum class EndpointType : int { kIp, kHostname, kUnknown };
 enum class Supervised : int { kNo, kAuto, kSystemd };
 enum class GatherClients : int { kAuto, kAlways, kNever };
@@ -267,7 +268,7 @@ struct Options {
   int64_t backup_count = 0;        // other nodes that have a write before it is answered
   int64_t async_backup_count = 0;  // further copies that a group should have
   int64_t min_backup_count = -1;   // -1: the default of a cluster or a group
-  bool pops_wait_for_backups = true;
+  PopsWait pops_wait_for_backups = PopsWait::kAuto;
   bool fail_on_indeterminate = true;
   int64_t failover_after = 0;  // milliseconds; 0: an election waits for copies for ever
 

@@ -73,7 +73,7 @@ bool takes_toml_array(const Option& option) { return option.is_list() || option.
 // The value as redis.conf writes it; nullopt: not of the option's type.
 std::optional<std::string> redis_text(const Option& option, const toml::node& node) {
   if (const auto* yes = node.as_boolean()) {
-    if (!option.is_bool()) return std::nullopt;
+    if (!option.is_bool() && !std::ranges::contains(option.names, "yes")) return std::nullopt;
     return yes->get() ? "yes" : "no";
   }
   if (const auto* number = node.as_integer()) {

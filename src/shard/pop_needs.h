@@ -1,5 +1,5 @@
-// The change feed positions that the backups must reach before the reply of a plain pop may leave,
-// with pops-wait-for-backups no (I54). Shard::log_needs cannot tell: it has one position for all
+// The change feed positions that the backups must reach before the reply of a plain pop may leave
+// early (I54). Shard::log_needs cannot tell: it has one position for all
 // keys of the shard, and each pop raises it.
 //
 // A queue with a backlog gets new elements at one end, and gives old ones at the other. So the

@@ -207,7 +207,7 @@ class Effects final : public MutationListener {
   void note_touched(Awaits awaits) { touched_ |= awaits; }
   void note_touched(const Request& request, Awaits awaits);
   Awaits take_awaits(const Request& request);
-  // With pops-wait-for-backups no: the command that has just ended was a plain pop, and has made
+  // The command that has just ended was a plain pop whose reply may leave early, and has made
   // the changes from `first_change` on. Its reply needs the backups only up to `position` (I54).
   static constexpr uint64_t kOwnPosition = UINT64_MAX;  // the changes since begin() will get it
   void note_plain_pop(const Request& request, size_t first_change, uint64_t position);

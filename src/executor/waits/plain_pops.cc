@@ -17,8 +17,9 @@ namespace {
 constexpr size_t kChangesBeforePopMax = 1024;
 
 bool may_leave_early(const Context& cx) {
-  return !cx.client.never_waits && cx.server.backups.gates_replies.load() &&
-         !cx.server.options.current().pops_wait_for_backups;
+  if (cx.client.never_waits || !cx.server.backups.gates_replies.load()) return false;
+  const PopsWait waits = cx.server.options.current().pops_wait_for_backups;
+  return waits == PopsWait::kAuto ? (cx.spec.flags & kBlocking) != 0 : waits == PopsWait::kNo;
 }
 
 // The key from which the running command has taken something. Its other keys have at most expired.
