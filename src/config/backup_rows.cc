@@ -27,8 +27,8 @@ const Option kBackupRows[] = {
      .ours = true,
      .doc =
          "Synchronous replicas that a master keeps waiting for when they are late or gone; 0: it "
-         "goes on alone; -1: 0 in a cluster, and in a failover group as many as remain after "
-         "the loss of a minority."},
+         "goes on alone; -1: 1 in a shard with more replicas than backup-count, and in a failover "
+         "group as many as remain after the loss of a minority."},
     {.name = "async-backup-count",
      .field = &Options::async_backup_count,
      .max = kBackupsMax,

@@ -99,6 +99,9 @@ HttpResponse answer_ready(const Server& server, bool is_strict, bool is_for_read
     return probe_answer(HttpStatus::kUnavailable, {{"status", status_of(readiness)},
                                                    {"percent", percent_loaded(server.saving)}});
   }
+  // It stays ready, because clients have no other master to turn to.
+  if (readiness == Readiness::kReady && server.backups.stats().is_alone)
+    return probe_answer(HttpStatus::kOk, {{"status", status_of(readiness)}, {"risk", "no-backup"}});
   return probe_answer(readiness == Readiness::kReady ? HttpStatus::kOk : HttpStatus::kUnavailable,
                       {{"status", status_of(readiness)}});
 }

@@ -152,6 +152,8 @@ struct ServerStats {
     bool has_diverged = false;  // a command of the master has failed since the last full sync
   };
   std::optional<Replica> replica;
+  uint64_t min_backups = 0;
+  bool is_without_backup = false;
   uint64_t master_commands_failed = 0;  // it stays after a promotion
   struct OwnReplica {                   // as INFO shows it
     std::string address, state;

@@ -81,6 +81,11 @@ constexpr Metric kReplicationRows[] = {
     {"Replication", "cobnut_master_commands_failed", kCounter,
      field<&Stats::master_commands_failed>,
      "replicated commands that could not be applied; the count stays after a promotion"},
+    {"Replication", "cobnut_min_backups", kGauge, field<&Stats::min_backups>,
+     "synchronous replicas that this master keeps waiting for; 0: it goes on alone if they are "
+     "late"},
+    {"Replication", "cobnut_without_backup", kGauge, field<&Stats::is_without_backup>,
+     "1 if this master should have synchronous replicas, and acknowledges writes without any"},
     {"Replication", "connected_slaves", kGauge,
      [](const Stats& stats) -> Value { return uint64_t{stats.replicas.size()}; },
      "replicas of this server"},

@@ -25,6 +25,8 @@ struct BackupStats {
   uint64_t backups_missing = 0;        // on a master: copies that the options want, and it lacks
   uint64_t other_backup_counts = 0;    // nodes whose backup-count differs from this one's
   std::string roster;                  // ids between commas; lists between semicolons
+  uint64_t floor = 0;                  // on a master: the backups that it keeps waiting for
+  bool is_alone = false;               // a master acknowledges writes that no backup has
   bool is_settled = false;             // one list, which its copies and most witnesses have
   bool is_whole = true;                // this node has all that it has ever acknowledged
   std::vector<std::string> waits_for;  // the nodes without which this node's election cannot end

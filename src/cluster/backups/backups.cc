@@ -179,6 +179,10 @@ void Backups::report(BusContext& bus) {
         static_cast<size_t>(bus.settings.backup_count + bus.settings.async_backup_count);
     const size_t had = roster != nullptr ? roster->lists.back().copies.size() - 1 : linked;
     if (bus.myself().has_slots()) info.backups_missing = wanted - std::min(wanted, had);
+    if (roster != nullptr && bus.myself().has_slots()) {
+      info.floor = floor_of(bus, roster->lists.back());
+      info.is_alone = had == 0;
+    }
   }
   if (info.other_backup_counts > reported_.other_backup_counts)
     bus.warn(

@@ -1,6 +1,18 @@
 #include "cluster/backups/floor.h"
 
+#include <algorithm>
+
 namespace cobnut::cluster {
+namespace {
+
+// A failed replica counts until it is forgotten. Otherwise the floor would end when it is needed.
+int64_t count_own_replicas(const BusContext& bus) {
+  return std::ranges::count_if(bus.members.others(), [&](const auto& node) {
+    return node->master == &bus.myself() && node->make == Node::Make::kCobnut;
+  });
+}
+
+}  // namespace
 
 // A member is assumed to hold data until it reports that it only votes.
 NodeIds members_with_data(const BusContext& bus, const CopyList& list) {
@@ -12,9 +24,10 @@ NodeIds members_with_data(const BusContext& bus, const CopyList& list) {
   return members;
 }
 
-// Returns the minimum number of synchronous replicas. The default is 0 in a cluster. In a failover
-// group it is the number of replicas that the master has left after a minority of the group fails.
-// That is 2 with five data nodes. With three or more data nodes, the default is at least 1.
+// Returns the minimum number of synchronous replicas. In a cluster, the default is 1 if the shard
+// has a spare, and else 0. In a failover group it is the number of replicas that the master has left
+// after a minority of the group fails. That is 2 with five data nodes. With three or more data
+// nodes, the default is at least 1.
 size_t floor_of(const BusContext& bus, const CopyList& list) {
   const BusSettings& settings = bus.settings;
   if (!settings.keeps(Safeguard::kFloor)) return 0;
@@ -24,6 +37,8 @@ size_t floor_of(const BusContext& bus, const CopyList& list) {
     replicas = std::ssize(members_with_data(bus, list)) - 1;
     const int64_t minority = (std::ssize(list.witnesses) - 1) / 2;
     by_default = std::min(replicas - 1, std::max<int64_t>(replicas - minority, 1));
+  } else if (count_own_replicas(bus) > backups) {
+    by_default = 1;
   }
   const int64_t chosen = settings.min_backup_count < 0 ? by_default : settings.min_backup_count;
   const int64_t wanted = std::max(chosen, settings.min_replicas_to_write);

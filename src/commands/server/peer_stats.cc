@@ -97,6 +97,9 @@ void gather_replication(const Server& server, ServerStats& stats) {
   stats.replication_offset = now.offset;
   stats.second_replication_offset = now.second_offset;
   stats.stop_left_ms = now.stop_left_ms;
+  const BackupStats backups = server.backups.stats();
+  stats.min_backups = backups.floor;
+  stats.is_without_backup = backups.is_alone;
   stats.master_commands_failed = now.failed_commands;
   // In the order of ReplicaState.
   constexpr const char* kStates[] = {"wait_bgsave", "send_bulk", "online"};
