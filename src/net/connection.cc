@@ -187,10 +187,19 @@ void Connection::on_end(int error) {
 }
 
 // True: the peer sends nothing more, nothing that it sent can still run, and all replies are
-// written. This includes a client that is blocked (B5).
+// written. This includes a client that is blocked (B5) or paused.
 bool Connection::done() const {
-  return stream_.ended() && (state() == State::kIdle || state() == State::kBlocked) &&
-         output.empty();
+  return stream_.ended() &&
+         (state() == State::kIdle || state() == State::kBlocked || is_paused()) && output.empty();
+}
+
+// A pause may outlast the client's timeout. As in Redis, a write that the client has given up must
+// not run afterwards.
+bool Connection::is_paused() const {
+  if (state() != State::kPostponed) return false;
+  Server& server = thread().home().server;
+  return server.client_pause.state(monotonic_clock_ms()).kind != ClientPause::Kind::kNone ||
+         server.pauses.now().has_any_of({PauseReason::kFailover, PauseReason::kClusterFailover});
 }
 
 // A client may send a pipeline and leave without reading. Redis runs all that it has received, so

@@ -85,6 +85,7 @@ class Connection final : private Stream::Owner, public Session {
   void look_for_big_arg();
   void check_greeting();
   bool done() const;
+  bool is_paused() const;
   bool outlives_peer() const;
   bool on_write_error(int error);
   bool write_some();
