@@ -307,6 +307,9 @@ constexpr Bytes kFailoverNoSuchReplica = "ERR FAILOVER target HOST and PORT is n
 constexpr Bytes kFailoverNotOnline = "ERR FAILOVER target replica is not online.";
 constexpr Bytes kPsyncToMaster = "ERR PSYNC FAILOVER can't be sent to a master.";
 constexpr Bytes kPsyncOtherId = "ERR PSYNC FAILOVER replid must match my replid.";
+constexpr Bytes kDiverged =
+    "ERR this replica's data may differ from its master's, see cobnut_master_commands_failed and "
+    "cobnut_master_commands_doubtful in INFO. Give it a full sync, or promote it with FORCE";
 constexpr Bytes kNoReplicas = "NOREPLICAS Not enough good replicas to write.";
 constexpr Bytes kNoMasterLink = "NOMASTERLINK Can't SYNC while not connected with my master";
 constexpr Bytes kWaitOnReplica =

@@ -149,13 +149,13 @@ struct ServerStats {
     int64_t priority = 0;
     bool read_only = true, announced = true;
     uint64_t link_errors = 0;
-    bool has_diverged = false;  // a command of the master has failed since the last full sync
+    bool has_diverged = false;  // as in ReplicationStats
   };
   std::optional<Replica> replica;
   uint64_t min_backups = 0;
   bool is_without_backup = false;
-  uint64_t master_commands_failed = 0;  // it stays after a promotion
-  struct OwnReplica {                   // as INFO shows it
+  uint64_t master_commands_failed = 0, master_commands_doubtful = 0;  // they stay after a promotion
+  struct OwnReplica {                                                 // as INFO shows it
     std::string address, state;
     int64_t port = 0, offset = 0, lag_s = 0;
   };

@@ -71,7 +71,7 @@ constexpr Metric kReplicationRows[] = {
      },
      "seconds since the link to the master broke; -1: this replica has had none yet"},
     {"Replication", "slave_priority", kGauge, of_replica<&Replica::priority>,
-     "the option replica-priority"},
+     "the option replica-priority, or 0 while the data may differ from the master's"},
     {"Replication", "slave_read_only", kGauge, of_replica<&Replica::read_only>,
      "the option replica-read-only"},
     {"Replication", "replica_announced", kGauge, of_replica<&Replica::announced>,
@@ -81,6 +81,9 @@ constexpr Metric kReplicationRows[] = {
     {"Replication", "cobnut_master_commands_failed", kCounter,
      field<&Stats::master_commands_failed>,
      "replicated commands that could not be applied; the count stays after a promotion"},
+    {"Replication", "cobnut_master_commands_doubtful", kCounter,
+     field<&Stats::master_commands_doubtful>,
+     "JSON commands of a Redis master that may have made another document here"},
     {"Replication", "cobnut_min_backups", kGauge, field<&Stats::min_backups>,
      "synchronous replicas that this master keeps waiting for; 0: it goes on alone if they are "
      "late"},

@@ -239,6 +239,7 @@ ReplicationStats Replicator::stats() const {
   ReplicationStats stats = stats_;
   stats.offset = server_.replication.is_replica.load() ? applier_.offset() : offset_.load();
   stats.failed_commands = applier_.failures();  // after the offset, so it covers all up to there
+  stats.doubtful_commands = applier_.doubts();
   stats.has_diverged = applier_.has_diverged();
   std::erase_if(stats.replicas, [](const auto& replica) { return replica.client->is_killed(); });
   if (const int64_t at_ms = stops_at_ms_.load(); at_ms != 0)

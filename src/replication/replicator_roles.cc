@@ -132,6 +132,7 @@ void Replicator::lead() {
   offset_.store(applier_.offset());
   change_role(false);  // first, so that the old link can't rename the history any more
   local_expiry_.end();
+  applier_.forget_divergence();
   bool has_history = false;
   {
     const MutexLock lock(mutex_);

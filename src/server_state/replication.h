@@ -72,17 +72,18 @@ struct ReplicationStats {
   LinkState link = LinkState::kNone;
   std::string master_host;
   int64_t master_port = 0;
-  std::string master_id;         // the master's node id; empty: there is no cluster
-  bool awaits_bus = false;       // the server at that address has not told its node id
-  int64_t read_offset = 0;       // received, and perhaps not applied yet
-  int64_t silent_s = -1;         // since the master has sent something; -1: it is not connected
-  int64_t down_s = -1;           // since the link broke; -1: there was none yet
-  int64_t sync_bytes = 0;        // the size of the arriving snapshot; 0: not known
-  int64_t sync_read_bytes = 0;   // how much of it has arrived
-  int64_t sync_silent_s = -1;    // since a part of it came
-  uint64_t link_errors = 0;      // attempts that failed, and links that broke
-  uint64_t failed_commands = 0;  // commands of the master that failed here
-  bool has_diverged = false;     // one of them has failed since the last full sync
+  std::string master_id;           // the master's node id; empty: there is no cluster
+  bool awaits_bus = false;         // the server at that address has not told its node id
+  int64_t read_offset = 0;         // received, and perhaps not applied yet
+  int64_t silent_s = -1;           // since the master has sent something; -1: it is not connected
+  int64_t down_s = -1;             // since the link broke; -1: there was none yet
+  int64_t sync_bytes = 0;          // the size of the arriving snapshot; 0: not known
+  int64_t sync_read_bytes = 0;     // how much of it has arrived
+  int64_t sync_silent_s = -1;      // since a part of it came
+  uint64_t link_errors = 0;        // attempts that failed, and links that broke
+  uint64_t failed_commands = 0;    // commands of the master that failed here
+  uint64_t doubtful_commands = 0;  // JSON commands of Redis that may have had another result here
+  bool has_diverged = false;       // there was one of either kind since the last full sync
 };
 
 // For INFO stats. The replication thread adds, and CONFIG RESETSTAT clears.
@@ -177,7 +178,14 @@ struct ReplicationState {
   std::atomic<bool> refuses_stale{false};
   // This process has had an extended stream. A full sync then warns if it sends their fallback.
   std::atomic<bool> has_extended_streams{false};
+  // It rises whenever a replayed JSON command of Redis may have another result here.
+  std::atomic<uint64_t> json_doubts{0};
   ReplicationCounts counts;
+
+  // Whether this replica's data may differ from its master's, so that only FORCE promotes it.
+  bool refuses_promotion() const {
+    return is_read_only.load() && replication->stats().has_diverged;
+  }
 
   // It writes only once, because commands on all threads read this cache line.
   void note_extended_stream() {

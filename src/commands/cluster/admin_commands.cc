@@ -160,6 +160,8 @@ void cmd_cluster_replicate(Context& cx, Args args) {
 void cmd_cluster_failover(Context& cx, Args args) {
   using admin_request::Failover;
   if (args.size() > 3) return reply_subcommand_syntax(cx, args);
+  if (args.size() == 2 && cx.server.replication.refuses_promotion())
+    return cx.reply.error(err::kDiverged);
   if (args.size() == 2) return submit_to_bus(cx, args, Failover{Failover::How::kAgreed});
   if (equal_ignore_case(args[2], "force"))
     return submit_to_bus(cx, args, Failover{Failover::How::kForce});

@@ -48,6 +48,10 @@ void JsonCall::refuse_kind(json::Kind wanted, json::Node found) {
          " but found " + std::string(kind_name(found.kind())));
 }
 
+void JsonCall::note_doubt() {
+  if (cx.spec.flags & kWrite) cx.server.replication.json_doubts.fetch_add(1);
+}
+
 // ---- arguments
 
 int64_t JsonCall::integer(size_t arg_index, int64_t if_absent) {

@@ -59,8 +59,11 @@ class JsonCall : public json::Work {
     const json::Dialect dialect = cx.client.speaks_valkey ? kValkey
                                   : cx.client.replays     ? kRedis
                                                           : kStandard;
-    return json::parse_path(path_text(arg_index), *this, dialect);
+    const json::Path parsed = json::parse_path(path_text(arg_index), *this, dialect);
+    if (dialect == kRedis && parsed.may_differ_from_redis) note_doubt();
+    return parsed;
   }
+  void note_doubt();  // A replayed command of Redis may have another result here.
   int64_t integer(size_t arg_index, int64_t if_absent = 0);
   JsonFormat format(Bytes name, Bytes name_of_text);
   // The result is invalid after the next call.

@@ -202,6 +202,27 @@ bool may_assign_all(JsonCall& call, std::span<const Assignment> all) {
   return true;
 }
 
+// Whether a path may meet what another one of the command has changed. Redis looks up all paths
+// before the first change.
+bool may_overlap(const Args& args, std::span<const Assignment> all) {
+  std::vector<std::string> places;  // A path that is not plain stands for its whole key.
+  for (size_t i = 0; i < all.size(); i++) {
+    std::string& place = places.emplace_back();
+    const auto add = [&](Bytes step) {
+      place.append(std::to_string(step.size()) + ':').append(step);
+    };
+    add(args.key(i).bytes);
+    if (!all[i].path.is_plain) continue;
+    for (const json::PathSegment* at = all[i].path.segments; at != nullptr; at = at->next) {
+      const json::PathSelector& step = *at->selectors;
+      step.start ? add(std::to_string(*step.start)) : add(step.name);
+    }
+  }
+  std::ranges::sort(places);
+  const auto contains_next = [](Bytes outer, Bytes next) { return next.starts_with(outer); };
+  return std::ranges::adjacent_find(places, contains_next) != places.end();
+}
+
 void cmd_json_mset(JsonCall& call) {
   const Args& args = call.args;
   if (args.size() % 3 != 1) return call.refuse_arity();
@@ -212,6 +233,8 @@ void cmd_json_mset(JsonCall& call) {
     all.push_back({call.path(3 * i + 2), {call.keep(value.packed), value.depth}});
   }
   if (call.failed() || (!call.cx.client.replays && !may_assign_all(call, all))) return;
+  if (call.cx.client.replays && !call.cx.client.speaks_valkey && may_overlap(args, all))
+    call.note_doubt();
   call.lift_limits();
   for (size_t i = 0; i < all.size(); i++) {
     JsonWrite write(call, args.key(i), all[i].path);

@@ -101,6 +101,7 @@ void gather_replication(const Server& server, ServerStats& stats) {
   stats.min_backups = backups.floor;
   stats.is_without_backup = backups.is_alone;
   stats.master_commands_failed = now.failed_commands;
+  stats.master_commands_doubtful = now.doubtful_commands;
   // In the order of ReplicaState.
   constexpr const char* kStates[] = {"wait_bgsave", "send_bulk", "online"};
   for (const ReplicaStats& replica : now.replicas) {
@@ -130,6 +131,8 @@ void gather_replication(const Server& server, ServerStats& stats) {
   stats.replication_input_bytes = counts.input_bytes.load();
   stats.replication_output_bytes = counts.output_bytes.load();
   if (now.link == LinkState::kNone) return;
+  // Sentinel ignores the reply to a promotion, but never chooses a replica with the priority 0.
+  const int64_t priority = server.replication.refuses_promotion() ? 0 : options.replica_priority;
   stats.replica = {.master_host = now.master_host,
                    .master_port = now.master_port,
                    .master_silent_s = now.silent_s,
@@ -140,7 +143,7 @@ void gather_replication(const Server& server, ServerStats& stats) {
                    .sync_bytes = now.sync_bytes,
                    .sync_read_bytes = now.sync_read_bytes,
                    .sync_silent_s = now.sync_silent_s,
-                   .priority = options.replica_priority,
+                   .priority = priority,
                    .read_only = options.replica_read_only,
                    .announced = options.replica_announced,
                    .link_errors = now.link_errors,

@@ -224,6 +224,7 @@ void cmd_psync(Context& cx, Args args) {
   if (takes_over(args)) {
     if (!is_replica) return cx.reply.error(err::kPsyncToMaster);
     if (args[1] != stats.id) return cx.reply.error(err::kPsyncOtherId);
+    if (cx.server.replication.refuses_promotion()) return cx.reply.error(err::kDiverged);
     // With FORCE the old master has not waited for this server.
     if (parse_int(args[2]) == stats.offset + 1) cx.server.stores.note_promotion(Succession::kAll);
     replication->lead();
@@ -251,12 +252,17 @@ void role_shards(const Server& server, Args, ShardSet& wanted) {
 void cmd_replicaof(Context& cx, Args args) {
   constexpr int64_t kPortMax = 65535;
   constexpr size_t kHostMax = 255;  // bytes, of a name in DNS
+  const bool promotes = equal_ignore_case(args[1], "no") && equal_ignore_case(args[2], "one");
+  const bool is_forced = promotes && args.size() == 4 && equal_ignore_case(args[3], "force");
+  if (args.size() > 3 && !is_forced) return cx.reply.error(err::kSyntax);
   if (cx.server.cluster.shows_slots()) return cx.reply.error(err::kReplicaofInCluster);
   Replication* const replication = cx.server.replication.replication;
   if (replication != nullptr && Bytes(replication->stats().handover) != "no-failover")
     return cx.reply.error("ERR REPLICAOF not allowed while failing over.");
   const bool is_member = cx.server.cluster.group != nullptr;
-  if (equal_ignore_case(args[1], "no") && equal_ignore_case(args[2], "one")) {
+  if (promotes) {
+    if (!is_forced && cx.server.replication.refuses_promotion())
+      return cx.reply.error(err::kDiverged);
     if (is_member) return submit_to_bus(cx, args, admin_request::ReplicaOf{});
     if (replication != nullptr) replication->lead();
     return cx.reply.ok();
@@ -292,6 +298,8 @@ void take_over_group(Context& cx, Args args) {
   if (args.size() > 2 && !is_forced) return cx.reply.error(err::kSyntax);
   if (cx.server.cluster.group == nullptr) return cx.reply.error(err::kTakeoverNeedsGroup);
   if (cx.server.options.current().failover_vote_only) return cx.reply.error(err::kOnlyVotes);
+  if (!is_forced && cx.server.replication.refuses_promotion())
+    return cx.reply.error(err::kDiverged);
   submit_to_bus(cx, args, admin_request::FoundGroup{is_forced});
 }
 
@@ -334,7 +342,7 @@ void cmd_failover(Context& cx, Args args) {
 
 constexpr uint64_t kChangesRole = kAdmin | kNoscript | kStale | kSolo | kAtHome | kClusterAdmin;
 constexpr uint64_t kReplicaofFlags = kChangesRole | kNoAsyncLoading;
-constexpr Bytes kReplicaofSyntax = "args{host-port{host port:integer} | no-one{NO ONE}}";
+constexpr Bytes kReplicaofSyntax = "args{host-port{host port:integer} | no-one{NO ONE [FORCE]}}";
 
 constexpr CommandSpec kReplicationRows[] = {
     {.name = "failover",
@@ -369,7 +377,7 @@ constexpr CommandSpec kReplicationRows[] = {
     },
     {.name = "replicaof",
      .run = cmd_replicaof,
-     .arity = 3,
+     .arity = -3,
      .flags = kReplicaofFlags,
      .route = Route::kCustom,
      .shards = role_shards,
@@ -387,7 +395,7 @@ constexpr CommandSpec kReplicationRows[] = {
      .summary = "Tells whether the server is a master or a replica, and of whom."},
     {.name = "slaveof",
      .run = cmd_replicaof,
-     .arity = 3,
+     .arity = -3,
      .flags = kReplicaofFlags,
      .route = Route::kCustom,
      .shards = role_shards,

@@ -268,7 +268,7 @@ MaybeCause cause_in_replication(const Symptoms& now) {
         "Its data is getting stale. Check whether the master runs, and read the server log."};
   }
   if (!replica->has_diverged) return std::nullopt;
-  return Cause{"Commands from the master have failed on this replica, so its data may differ.",
+  return Cause{"Commands from the master have failed or differed here, so its data may differ.",
                "The server log names them. Fix the cause, then restart the replica without its AOF "
                "and snapshot, so that it makes a full sync."};
 }

@@ -276,8 +276,10 @@ bool Applier::finish_purge(Effects* effects, int64_t until_us) {
 }
 
 void Applier::repeat(std::span<const Bytes> argv, Effects* effects, bool gives_map_ttl) {
+  const uint64_t json_doubts = server_.replication.json_doubts.load();
   Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(argv, db_, effects)
                                           : replay_.run_request(argv, db_, effects);
+  if (server_.replication.json_doubts.load() != json_doubts) note_doubt(argv[0]);
   if (!ran.ok()) return failed(argv, "-ERR " + ran.error());
   if (ran->empty()) return flush_log().add_from_master(argv, db_);
   if (tier_ == nullptr || !ran->starts_with("-TIER ")) return failed(argv, *ran);
@@ -316,6 +318,15 @@ void Applier::failed(std::span<const Bytes> argv, Bytes reply) {
     _exit(1);
   }
   if (told_.size() < kToldMax) told_.push_back(std::move(failure));
+}
+
+void Applier::note_doubt(Bytes command) {
+  doubts_.fetch_add(1, std::memory_order_relaxed);
+  if (has_diverged_.exchange(true)) return;
+  log::warning("replication",
+               "the master's {} may have made another document here. Until the next full sync, a "
+               "promotion needs FORCE",
+               printable(command));
 }
 
 void Applier::count(std::span<const Bytes> argv, uint64_t ns) {

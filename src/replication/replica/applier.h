@@ -72,8 +72,10 @@ class Applier final : private MultiShardJob {
   void set_history(const std::string& id) { history_ = id; }
 
   uint64_t failures() const { return failures_.load(); }
-  // Returns whether a command of the master has failed since begin().
+  uint64_t doubts() const { return doubts_.load(); }  // as ReplicationStats::doubtful_commands
+  // Returns whether a command of the master has failed or was doubtful since begin().
   bool has_diverged() const { return has_diverged_.load(); }
+  void forget_divergence() { has_diverged_.store(false); }
   // The reason why the rest of a part cannot be applied. offset() stays before the failed request.
   struct Problem {
     enum class Remedy : uint8_t {
@@ -139,6 +141,7 @@ class Applier final : private MultiShardJob {
   void repeat(std::span<const Bytes> argv, Effects* effects, bool gives_map_ttl = false);
   void skip(Bytes command, const SkippedCommand& skipped, Effects* effects);
   void failed(std::span<const Bytes> argv, Bytes reply);
+  void note_doubt(Bytes command);
   void count(std::span<const Bytes> argv, uint64_t ns);
 
   Server& server_;
@@ -172,7 +175,7 @@ class Applier final : private MultiShardJob {
 
   // -- Fields that any thread may read
   std::atomic<int64_t> offset_{0};
-  std::atomic<uint64_t> failures_{0};
+  std::atomic<uint64_t> failures_{0}, doubts_{0};
   std::atomic<bool> has_diverged_{false};
 };
 

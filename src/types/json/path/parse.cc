@@ -56,6 +56,24 @@ bool is_singular(const PathSegment* segment) {
   return true;
 }
 
+// Whether RE2 and Redis surely read a pattern alike. Escapes, flags other than `i`, and classes that
+// are nested or combined may differ. So may a pattern that comes from the document.
+bool is_portable_pattern(const FilterExpression& pattern) {
+  if (pattern.kind != Op::kLiteral) return false;
+  if (pattern.literal.kind() != Kind::kString) return true;
+  const Bytes text = pattern.literal.text();
+  bool is_in_class = false;
+  for (size_t i = 0; i < text.size(); i++) {
+    const Bytes rest = text.substr(i);
+    const auto starts = [&](auto... signs) { return (rest.starts_with(signs) || ...); };
+    if (starts('\\', '"', '\'', "[]", "[^]") || (starts("(?") && !starts("(?i)", "(?:")) ||
+        (is_in_class && starts('[', "&&", "--", "~~")))
+      return false;
+    is_in_class = starts('[') || (is_in_class && !starts(']'));
+  }
+  return true;
+}
+
 class PathParser {
  public:
   PathParser(Bytes text, Work& work, Dialect dialect)
@@ -78,6 +96,7 @@ class PathParser {
       path.last = each;
     path.is_singular = is_singular(path.segments);
     path.is_plain = path.is_singular && is_plain_;
+    path.may_differ_from_redis = may_differ_;
     return path;
   }
 
@@ -259,6 +278,7 @@ class PathParser {
       if (!take_sign(row.sign)) continue;
       FilterExpression* const right = operand();
       if (left->kind > Op::kQuery || right->kind > Op::kQuery) refuse("a test cannot be compared");
+      if (row.op == Op::kPattern && !work_.failed()) may_differ_ |= !is_portable_pattern(*right);
       return row.swaps ? make(row.op, right, left) : make(row.op, left, right);
     }
     return left;
@@ -266,7 +286,10 @@ class PathParser {
 
   FilterExpression* operand() {
     if (const bool is_relative = take("@"); is_relative || take("$")) {
+      may_differ_ |= !is_relative && relative_queries_ > 0;
+      relative_queries_ += is_relative ? 1 : 0;
       const PathSegment* const first = segments();
+      relative_queries_ -= is_relative ? 1 : 0;
       return work_.make(FilterExpression{.kind = Op::kQuery,
                                          .segments = first,
                                          .is_relative = is_relative,
@@ -317,7 +340,8 @@ class PathParser {
   Work& work_;
   const Dialect dialect_;
   int nesting_ = 0;
-  bool is_plain_ = true;
+  int relative_queries_ = 0;  // the `@` queries around the current position
+  bool is_plain_ = true, may_differ_ = false;
 };
 
 }  // namespace

@@ -86,6 +86,8 @@ struct Path {
   bool is_legacy = false;
   bool is_singular = true;  // each segment is a single name or index
   bool is_plain = true;     // the path is singular, and Redis and Valkey interpret it alike
+  // Redis may select other values, because of a pattern's syntax or a `$` inside an `@` query.
+  bool may_differ_from_redis = false;
   Dialect dialect = Dialect::kStandard;
 
   bool is_root() const { return segments == nullptr; }
