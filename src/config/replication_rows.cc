@@ -165,7 +165,8 @@ const Option kReplicationTable[] = {
      .is_multi_arg = true,
      .check = check_address_globs,
      .doc = "Replicas that know TTLs of hash fields but do not say so, such as Redis 7.4: glob "
-            "patterns of address:port. It applies from their next connection."},
+            "patterns of address:port. With the prefix lossy: they need not know them. A replica "
+            "that would miss a TTL of a field or member is refused unless it is listed."},
     {.name = "repl-xnack-replicas",
      .field = &Options::repl_xnack_replicas,
      .runtime = Runtime::kLocal,
@@ -173,7 +174,8 @@ const Option kReplicationTable[] = {
      .is_multi_arg = true,
      .check = check_address_globs,
      .doc = "Replicas that are Redis 8.8 or later, and so know XNACK and XADD IDMP: glob patterns "
-            "of address:port. It applies from their next connection."},
+            "of address:port. With the prefix lossy: they get a fallback. A replica that would "
+            "need the fallback is refused unless it is listed."},
     {.name = "propagation-error-behavior",
      .field = enum_field<&Options::propagation_error_behavior>(),
      .names = kPropagation,

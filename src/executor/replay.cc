@@ -177,7 +177,6 @@ Status Replay::store(const Record& record, const Key& key, Keyspace& keyspace) {
   const uint8_t type = in.byte();
   if (in.failed() || !rdb::load(in, type, server_.options.current(), loaded))
     return Error{"the value of " + log::user_data(key.bytes, kNameShown) + " is malformed"};
-  if (loaded.is_extended_stream) server_.replication.note_extended_stream();
   if (keyspace.put(record.db, key, keyspace.peek(record.db, key), loaded.value, record.expiry_ms,
                    Event::kNone) != WriteResult::kOk)
     return Error{"no memory for the value of " + log::user_data(key.bytes, kNameShown)};

@@ -43,8 +43,7 @@ class Loaded {
   Value value;
   std::string bytes;  // value.bytes of a string or a blob points here, or into the payload
   bool empty = false;
-  bool is_extended_stream = false;  // StreamValue::is_extended()
-  Bytes trailer;                    // what follows the value in a payload
+  Bytes trailer;  // what follows the value in a payload
 };
 
 // The functions are references, so that a codec without one of them does not compile.

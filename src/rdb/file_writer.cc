@@ -117,6 +117,7 @@ void FileWriter::begin_sync() {
 
 Status FileWriter::add(int db, const KeyRecords& records) {
   if (records.keys() == 0 && records.size() == 0) return Ok{};
+  if (const Losses lost = records.losses() & form_.refused_losses) return Error{refusal_of(lost)};
   if (db != db_) {
     out_.fixed(Opcode::kDatabase);
     out_.length(static_cast<uint64_t>(db));
@@ -126,7 +127,6 @@ Status FileWriter::add(int db, const KeyRecords& records) {
   Status written = write_out(out_.written());
   out_.clear();
   keys_ += records.keys();
-  hashes_without_ttls_ += records.hashes_without_ttls();
   version_ = std::max(version_, records.version());
   return written;
 }
@@ -150,13 +150,6 @@ Status FileWriter::raise_version() {
 }
 
 Status FileWriter::finish() {
-  if (hashes_without_ttls_ > 0) {
-    log::warning(
-        "replication",
-        "a snapshot leaves out the field TTLs of {} hashes, because its reader has not announced "
-        "support for them. If it supports them, list it in repl-field-ttl-replicas",
-        hashes_without_ttls_);
-  }
   out_.fixed(Opcode::kEnd);
   Status done = write_out(out_.written());
   out_.clear();

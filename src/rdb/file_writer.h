@@ -80,7 +80,6 @@ class FileWriter {
   uint64_t written_ = 0, sync_begun_ = 0;  // bytes
   uint64_t sum_ = 0;
   uint64_t keys_ = 0;
-  uint64_t hashes_without_ttls_ = 0;
   int db_ = -1;  // the database that the file has selected
   uint16_t version_ = kVersionWritten;
 };

@@ -276,6 +276,7 @@ bool FrozenValue::write_slice(Writer& out, size_t bytes, int64_t deadline_us) {
   if (unwritten_ == 0) return false;
   SliceLimit limit = begin_slice(bytes, 4 * bytes, deadline_us);
   out.needs_version(outline_.version());
+  out.note_losses(outline_.losses());
   do {
     if (is_measuring()) {
       limit.bytes += measure_next();

@@ -23,6 +23,7 @@ struct FileForm {
   // What the file begins with, of kFileHeaderBytes. Empty: "REDIS" and the version that its reader
   // needs, which is known only at the end.
   Bytes header;
+  Losses refused_losses = 0;  // The file fails before a key that would have one of these.
 };
 
 class KeyRecords {
@@ -49,7 +50,7 @@ class KeyRecords {
   // They end inside a key, whose next slice must follow them in the file (sliced_record.h). That
   // key counts with its last slice.
   bool is_cut() const { return is_cut_; }
-  uint64_t hashes_without_ttls() const { return out_.hashes_without_ttls(); }
+  Losses losses() const { return out_.losses(); }
   uint16_t version() const { return out_.version(); }  // the lowest that can read these records
   void write_to(Writer& out) const;  // with its long texts compressed, if they are to be
 

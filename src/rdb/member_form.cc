@@ -25,7 +25,7 @@ MemberForm MemberForm::begin(Writer& out, Type type, size_t members, int64_t ear
   chosen.has_deadlines_ = chosen.form_ != plain;
   chosen.earliest_ms_ = earliest_ms;
 
-  if (some_expire && chosen.form_ == ValueType::kHash) out.note_lost_field_ttls();
+  if (some_expire && !chosen.has_deadlines_) out.note_losses(kLostTtls);
   out.type(chosen.form_);
   if (chosen.form_ == ValueType::kHashMetadata) {
     out.needs_version(kVersionFieldDeadlines);

@@ -342,7 +342,6 @@ bool load_stream(Reader& in, ValueType type, const Options&, Loaded& loaded) {
   stream->set_loading(true);
   if (!read_stream(in, type, *stream)) return false;
   stream->set_loading(false);
-  loaded.is_extended_stream = stream->is_extended();
   return true;
 }
 
@@ -363,6 +362,7 @@ void outline_stream(Writer& out, const Collection& value, const AtGap& at_gap) {
   const bool reader_knows =
       out.deadlines() == Deadlines::kAll || out.deadlines() == Deadlines::kRedis88;
   const bool is_extended = reader_knows && stream.is_extended();
+  if (!reader_knows && stream.is_extended()) out.note_losses(kLostStreamState);
   out.type(is_extended ? ValueType::kStreamListpacks5 : ValueType::kStreamListpacks2);
   if (is_extended) out.needs_version(kVersionExtendedStreams);
   out.length(stream.blocks());

@@ -62,6 +62,7 @@ void save_suggestion(Writer& out, const suggestion::Suggestion& saved) {
 
 void outline_suggestions(Writer& out, const Collection& value, const AtGap& at_gap) {
   const auto& dictionary = static_cast<const suggestion::Dictionary&>(value);
+  if (out.deadlines() != Deadlines::kAll) out.note_losses(kLostSuggestions);
   ModuleWriter fields(out, kSuggestionsId);
   fields.number(dictionary.elements());
   dictionary.for_each_leaf([&](const suggestion::Leaf& leaf) {

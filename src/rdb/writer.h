@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "rdb/format.h"
+#include "rdb/losses.h"
 #include "types/listpack/backlen.h"
 #include "types/listpack/listpack.h"
 
@@ -69,9 +70,9 @@ class Writer {
   // Readers of an older version do not know what was written.
   void needs_version(uint16_t version) { version_ = version > version_ ? version : version_; }
 
-  // A hash was written without the TTLs of its fields, which the reader does not know.
-  void note_lost_field_ttls() { hashes_without_ttls_++; }
-  uint64_t hashes_without_ttls() const { return hashes_without_ttls_; }  // since clear()
+  // A value was written of which the reader does not get everything.
+  void note_losses(Losses losses) { losses_ |= losses; }
+  Losses losses() const { return losses_; }  // since clear()
 
   // The payload, ended by version and checksum; nothing is written after that.
   const std::string& finish();
@@ -80,7 +81,7 @@ class Writer {
   void clear() {
     out_.clear();
     left_.clear();
-    hashes_without_ttls_ = 0;
+    losses_ = 0;
   }
   void cut(size_t bytes);  // truncates the output to `bytes`, which drops an unwanted record
   const std::vector<Left>& left() const { return left_; }
@@ -94,7 +95,7 @@ class Writer {
   std::string out_;
   std::vector<Left> left_;
   std::optional<Bytes> name_;
-  uint64_t hashes_without_ttls_ = 0;
+  Losses losses_ = 0;
   uint16_t version_ = kVersionWritten;
   LongTexts long_texts_;
   Deadlines deadlines_;

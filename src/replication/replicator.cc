@@ -216,7 +216,6 @@ void Replicator::adopt_now(const ConnectedSocket& socket, const std::vector<std:
   static_cast<void>(peer.say(std::vector<Bytes>(said.begin(), said.end() - 1)));
   peer.user = said.back();
   peer.make_of_stream = applier_.speaks_valkey() ? kValkeyMake : kRedisMake;
-  peer.has_extended_streams = &server_.replication.has_extended_streams;
   const Options now = options();
   if (now.repl_disable_tcp_nodelay) delay_small_packets(socket.fd);
   if (ends_) {

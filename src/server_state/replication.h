@@ -176,8 +176,6 @@ struct ReplicationState {
   std::atomic<bool> has_replicas{false};    // so PUBLISH is replicated
   // The replica has no link to its master, and replica-serve-stale-data is no.
   std::atomic<bool> refuses_stale{false};
-  // This process has had an extended stream. A full sync then warns if it sends their fallback.
-  std::atomic<bool> has_extended_streams{false};
   // It rises whenever a replayed JSON command of Redis may have another result here.
   std::atomic<uint64_t> json_doubts{0};
   ReplicationCounts counts;
@@ -185,11 +183,6 @@ struct ReplicationState {
   // Whether this replica's data may differ from its master's, so that only FORCE promotes it.
   bool refuses_promotion() const {
     return is_read_only.load() && replication->stats().has_diverged;
-  }
-
-  // It writes only once, because commands on all threads read this cache line.
-  void note_extended_stream() {
-    if (!has_extended_streams.load()) has_extended_streams.store(true);
   }
 
   // Why a client may not write now: an error reply. Empty: it may.

@@ -103,7 +103,6 @@ void cmd_restore(Context& cx, Args args) {
         value.collection == nullptr ? value.bytes.size() : value.collection->bytes();
     if (!may_store_module_value(cx, key, bytes)) return;
   }
-  if (loaded.is_extended_stream) cx.server.replication.note_extended_stream();
   ModeScope as_migrated(Keyspace::kWithoutMapTtl);
   if (cx.spec.flags & kAsking) {
     as_migrated.add(keyspace);

@@ -50,7 +50,6 @@ void cmd_xcfgset(Context& cx, Args args) {
   const std::optional<ProducerLimits> limits = parse_producer_limits(cx, args, old);
   if (!limits) return;
   if (stream->producers() == nullptr || *limits != old) {
-    cx.server.replication.note_extended_stream();
     stream->track_producers(*limits);
     stream_changed(cx, args.key(), Event::kNone);
     record_limits(cx, args.key(), *limits);

@@ -29,7 +29,6 @@ NewMessage::NewMessage(Context& cx, StreamValue& stream, MessageName name, Strea
     : cx_(cx), name_(name), entry_(entry) {
   // A replica runs no background expiry, so each new iid makes room for more than itself.
   constexpr size_t kFreedAtOnce = 16;
-  cx.server.replication.note_extended_stream();
   if (stream.producers() == nullptr)
     first_limits_ = stream.track_producers(producer_limits(cx, stream)).limits;
   stream.producers()->free_expired(stream, cx.keys.now_ms(), kFreedAtOnce);

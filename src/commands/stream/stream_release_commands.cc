@@ -90,7 +90,6 @@ void cmd_xnack(Context& cx, Args args) {
     if (release_entry(*stream, *group, *arguments, id)) released.push_back(id);
   }
   if (!released.empty()) {
-    cx.server.replication.note_extended_stream();
     stream_changed(cx, args.key(), Event::kNone);
     record_released(cx, args.key(), *group, released);
   }

@@ -138,7 +138,6 @@ bool store_loaded_key(Server& server, const rdb::FileKey& file_key, rdb::Reader&
   if (file_key.expiry_ms != -1 && file_key.expiry_ms <= keyspace.now_ms()) return true;
   const Found old = keyspace.peek(file_key.db, key);
   if (old && !how.replaces) return false;
-  if (loaded.is_extended_stream) server.replication.note_extended_stream();
   const int64_t expiry_ms = file_key.expiry_ms == -1 ? kNoExpiry : file_key.expiry_ms;
   if (keyspace.put(file_key.db, key, old, loaded.value, expiry_ms, Event::kNone) !=
       WriteResult::kOk)

@@ -328,6 +328,7 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
   form.deadlines = order.deadlines;
   form.backlen = order.backlen.value_or(form.backlen);
   form.header = order.header;
+  form.refused_losses = order.refused_losses;
   reserve_ = snapshot_reserve(options, server_.aof);
   auto snapshot = std::make_shared<SyncSnapshot>(order.on_change);
   Result<Thread> started = start_thread(
@@ -336,7 +337,9 @@ std::shared_ptr<SyncSnapshot> DumpSaver::begin_snapshot(const SyncSnapshot::Requ
         const Status written = write_sync_snapshot(weak, order, directory, form);
         writer_.end();
         const auto there = weak.lock();
-        if (there != nullptr || writer_.is_abandoned()) note_snapshot(written.ok());
+        // A refusal must not delay the snapshots of other replicas.
+        const bool is_refused = !written.ok() && written.error().starts_with(rdb::kRefusalOfCopy);
+        if (there != nullptr || writer_.is_abandoned()) note_snapshot(written.ok() || is_refused);
         if (there != nullptr) there->end(written);
         finished_.store(true);
       },

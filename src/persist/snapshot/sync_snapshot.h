@@ -25,6 +25,7 @@ class SyncSnapshot {
     rdb::Deadlines deadlines = rdb::Deadlines::kAll;
     std::optional<listpack::Backlen> backlen;  // If it is unknown, rdb-reader decides.
     Bytes header;  // as FileForm has it. REQUIRES: it lives as long as the process
+    rdb::Losses refused_losses = 0;
     // What the file contains. A tool may want less than a replica.
     bool with_keys = true, with_functions = true;
     // Returns the auxiliary fields that end the file. The writing thread calls it after the last

@@ -37,6 +37,12 @@ bool ReplicaLink::open(Loop& loop, const ConnectedSocket& connected) {
 
 // -- the answer
 
+void ReplicaLink::refuse(const std::string& why) {
+  text_ += "-ERR " + why + "\r\n";
+  send();
+  close(why);
+}
+
 void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset) {
   ASSERT(state_ == State::kWaits && !reader_);
   reader_.emplace(backlog, offset);
@@ -47,13 +53,12 @@ void ReplicaLink::go_on(const std::string& id, Backlog& backlog, uint64_t offset
 
 void ReplicaLink::begin(const std::string& id, Backlog& backlog, uint64_t offset,
                         std::shared_ptr<const SyncSnapshot> snapshot) {
-  if (translator_ && peer_.has_extended_streams != nullptr && peer_.has_extended_streams->load())
-    translator_->warn_of_stream_fallback();
   ASSERT(state_ == State::kWaits && !reader_);
   reader_.emplace(backlog, offset);
   snapshot_ = std::move(snapshot);
   if (!by_sync_) text_ += formatted("+FULLRESYNC {} {}{}", id, offset, peer_.end_of_psync_reply());
-  if (!by_sync_ && peer_.knows_eof) mark_ = random_hex(kEofMarkBytes);
+  // A header that is empty here is known only when the file is whole.
+  if (!by_sync_ && peer_.knows_eof && !peer_.header().empty()) mark_ = random_hex(kEofMarkBytes);
   send();
 }
 
@@ -106,6 +111,10 @@ bool ReplicaLink::write_some() {
   if (stream_.closing()) return false;
   if (translator_ && text_.empty() && state_ == State::kOnline && !reader_->is_lost())
     translator_->translate(*reader_, text_);
+  if (text_.empty() && has_met_loss()) {
+    close(rdb::refusal_of(translator_->refused()));
+    return false;
+  }
   iovec pieces[kPiecesMax];
   size_t count = 0;
   const bool is_text = text_at_ < text_.size();

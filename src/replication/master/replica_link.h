@@ -55,9 +55,11 @@ class ReplicaLink final : private Stream::Owner {
 
   // -- Setup for replicas that need a translated stream. Call these before go_on() or begin().
   void assume_kind(ReplicaPeer::Kind kind) { peer_.kind = kind; }
+  void refuse_losses(rdb::Losses losses) { peer_.refused_losses = losses; }
   void translate_for(Translator::Target target) { translator_.emplace(std::move(target)); }
 
-  // -- The reply to PSYNC or SYNC. Call one of these two, once.
+  // -- The reply to PSYNC or SYNC. Call one of these three, once.
+  void refuse(const std::string& why);  // Replies with an error, and closes the link.
   // Starts a partial resync from `offset`.
   void go_on(const std::string& id, Backlog& backlog, uint64_t offset);
   // Starts a full sync.
@@ -111,6 +113,8 @@ class ReplicaLink final : private Stream::Owner {
   int64_t silent_ms() const { return monotonic_clock_ms() - heard_ms_; }
   // Returns whether the link was closed because the replica's lag exceeded a backlog limit.
   bool was_too_slow() const { return was_too_slow_; }
+  // Returns whether the stream has reached a change that the replica would not get in full.
+  bool has_met_loss() const { return translator_ && translator_->refused() != 0; }
   bool is_closing() const { return stream_.closing(); }
 
  private:

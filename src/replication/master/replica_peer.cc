@@ -69,6 +69,7 @@ std::string ReplicaPeer::end_of_psync_reply() const {
 rdb::Deadlines ReplicaPeer::deadlines() const {
   switch (kind) {
     case Kind::kCobnut:
+    case Kind::kTool:
       return rdb::Deadlines::kAll;
     case Kind::kValkey:
       return rdb::Deadlines::kValkeyFields;
@@ -84,10 +85,11 @@ rdb::Deadlines ReplicaPeer::deadlines() const {
 std::optional<listpack::Backlen> ReplicaPeer::backlen() const {
   if (kind == Kind::kCobnut) return listpack::Backlen::kWide;
   if (kind == Kind::kRedis88) return listpack::Backlen::kNarrow;
-  return says_version ? std::optional(backlen_of_version) : std::nullopt;
+  return says_version && kind != Kind::kTool ? std::optional(backlen_of_version) : std::nullopt;
 }
 
 Bytes ReplicaPeer::header() const {
+  if (kind == Kind::kTool) return {};
   if (kind == Kind::kCobnut) return "REDIS0012";
   if (kind == Kind::kRedis88) return "REDIS0014";
   return kind == Kind::kValkey ? "VALKEY080" : "REDIS0010";

@@ -3,7 +3,6 @@
 // replica's process.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -25,6 +24,7 @@ struct ReplicaPeer {
     kRedis88,  // Redis 8.8 or newer, if repl-xnack-replicas names the replica
     kRedis,    // a Redis that has TTLs of hash fields
     kOlder,    // an older server, or one that does not announce what it supports
+    kTool,     // no server, but a tool such as redis-cli --rdb, which gets the same file as SAVE
   };
 
   int port = 0;                  // From listening-port. 0 means unknown.
@@ -42,7 +42,7 @@ struct ReplicaPeer {
   bool filters = false, wants_functions = true;
   // The master sets the next two fields itself.
   Bytes make_of_stream = kRedisMake;
-  const std::atomic<bool>* has_extended_streams = nullptr;  // as in ReplicationState
+  rdb::Losses refused_losses = 0;  // The peer is refused rather than get a copy that lacks these.
 
   // Applies the arguments of a REPLCONF, which are pairs of an option and its value. Returns the
   // error reply, or an empty string. ACK and GETACK count as unknown, since the link handles them.
@@ -51,12 +51,12 @@ struct ReplicaPeer {
   // Whether the replica has sent nothing that identifies its kind.
   bool is_unknown() const { return kind == Kind::kOlder && !says_version; }
   // Whether the replica supports HPEXPIREAT and HPERSIST.
-  bool knows_field_deadlines() const { return kind != Kind::kOlder; }
+  bool knows_field_deadlines() const { return kind < Kind::kOlder; }
   std::string end_of_psync_reply() const;
   rdb::Deadlines deadlines() const;
   // Returns nothing for a Redis of an unknown version, and for a tool that fetches a file.
   std::optional<listpack::Backlen> backlen() const;
-  Bytes header() const;  // Returns the first bytes of a snapshot for this replica.
+  Bytes header() const;  // Returns the first bytes of its snapshot, as FileForm::header.
 
  private:
   std::string say_one(Bytes name, Bytes value);

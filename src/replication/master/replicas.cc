@@ -8,11 +8,23 @@
 #include "base/text.h"
 
 namespace cobnut::replication {
+namespace {
+
+// A pattern with this prefix accepts that a replica lacks what it does not know.
+constexpr Bytes kLossyPrefix = "lossy:";
+
+bool lists_replica(std::span<const std::string> globs, Bytes name, Bytes prefix = "") {
+  return std::ranges::any_of(globs, [&](Bytes glob) {
+    return glob.starts_with(prefix) && glob_match(glob.substr(prefix.size()), name);
+  });
+}
+
+}  // namespace
 
 Replicas::~Replicas() { ASSERT(links_.empty()); }
 
 Replicas::Form Replicas::form_of(const ReplicaPeer& peer) {
-  return {peer.kind, peer.backlen(), !peer.filters, peer.wants_functions};
+  return {peer.kind, peer.backlen(), !peer.filters, peer.wants_functions, peer.refused_losses};
 }
 
 // -- a new one
@@ -22,14 +34,24 @@ Replicas::Form Replicas::form_of(const ReplicaPeer& peer) {
 void Replicas::choose_dialect(ReplicaLink& link, bool by_sync) {
   const ReplicaPeer& peer = link.peer();
   if (peer.kind == ReplicaPeer::Kind::kCobnut) return;
-  const auto names_link = [&](const std::string& glob) { return glob_match(glob, link.name()); };
-  if (peer.is_unknown() && std::ranges::any_of(field_ttl_patterns_, names_link))
-    link.assume_kind(ReplicaPeer::Kind::kRedis);
-  if (!peer.says_version && std::ranges::any_of(xnack_patterns_, names_link))
-    link.assume_kind(ReplicaPeer::Kind::kRedis88);
+  const bool knows_ttls = lists_replica(field_ttl_patterns_, link.name());
+  const bool knows_xnack = lists_replica(xnack_patterns_, link.name());
+  if (peer.wants_data_only || (by_sync && peer.port == 0)) {
+    link.assume_kind(ReplicaPeer::Kind::kTool);
+  } else {
+    if (peer.is_unknown() && knows_ttls) link.assume_kind(ReplicaPeer::Kind::kRedis);
+    if (!peer.says_version && knows_xnack) link.assume_kind(ReplicaPeer::Kind::kRedis88);
+    rdb::Losses refused = rdb::kLostSuggestions;
+    if (!knows_ttls && !lists_replica(field_ttl_patterns_, link.name(), kLossyPrefix))
+      refused |= rdb::kLostTtls;
+    if (!knows_xnack && !lists_replica(xnack_patterns_, link.name(), kLossyPrefix))
+      refused |= rdb::kLostStreamState;
+    link.refuse_losses(refused);
+  }
   link.translate_for({.name = link.name(),
                       .knows_field_ttls = peer.knows_field_deadlines(),
                       .knows_extended_streams = peer.kind == ReplicaPeer::Kind::kRedis88,
+                      .refused_losses = peer.refused_losses,
                       .counts_offsets = !by_sync,
                       .renames = renames_});
 }
@@ -65,6 +87,9 @@ bool Replicas::go_on(ReplicaLink& link, const std::string& id, uint64_t offset) 
         "replication",
         "Unable to partial resync with replica {} for lack of backlog (Replica request was: {})",
         name, offset);
+  } else if (offset < refusals_[form_of(link.peer())].stream_end) {
+    log::info("replication", "Unable to partial resync with replica {}, which would miss changes",
+              name);
   } else {
     log::info("replication",
               "Partial resynchronization request from {} accepted. Sending {} bytes of backlog "
@@ -88,23 +113,44 @@ void Replicas::give_snapshots() {
       link->begin(history_.id, backlog_, sync_->reader.at(), sync_->snapshot);
       return true;
     });
-    if (sync_->snapshot->state() != SyncSnapshot::State::kGrows) sync_.reset();
+    if (sync_->snapshot->state() != SyncSnapshot::State::kGrows) end_sync();
   }
+  std::erase_if(waiting_, [&](ReplicaLink* link) {
+    const Refusal& refusal = refusals_[form_of(link->peer())];
+    if (loop_.now_ms() >= refusal.until_ms) return false;
+    link->refuse(refusal.why);
+    return true;
+  });
   if (sync_ || requested_ || waiting_.empty()) return;
   const ReplicaPeer& first = waiting_.front()->peer();
   requested_ = form_of(first);
   host_.request_snapshot({.deadlines = first.deadlines(),
                           .backlen = first.backlen(),
                           .header = first.header(),
+                          .refused_losses = first.refused_losses,
                           .with_keys = requested_->with_keys,
                           .with_functions = requested_->with_functions});
+}
+
+void Replicas::end_sync() {
+  const SyncSnapshot& snapshot = *sync_->snapshot;
+  const SyncSnapshot::State state = snapshot.state();
+  Refusal& refusal = refusals_[sync_->form];
+  if (state == SyncSnapshot::State::kWhole) refusal.pause_ms.reset();
+  if (state == SyncSnapshot::State::kFailed &&
+      snapshot.problem().starts_with(rdb::kRefusalOfCopy)) {
+    refusal.why = snapshot.problem();
+    refusal.until_ms = loop_.now_ms() + refusal.pause_ms.grow();
+    log::warning("replication", "a full sync has ended: {}", refusal.why);
+  }
+  sync_.reset();
 }
 
 // One that has failed, or that nobody reads any more: then it need not be written to its end.
 void Replicas::drop_useless_sync() {
   if (!sync_) return;
   const bool failed = sync_->snapshot->state() == SyncSnapshot::State::kFailed;
-  if (failed || sync_->snapshot.use_count() == 1) sync_.reset();
+  if (failed || sync_->snapshot.use_count() == 1) end_sync();
 }
 
 void Replicas::begin_sync(std::shared_ptr<SyncSnapshot> snapshot) {
@@ -176,11 +222,13 @@ void Replicas::tick(int64_t timeout_ms, uint64_t free_disk_least) {
 
 void Replicas::close_all(const char* why) {
   sync_.reset();
+  refusals_.clear();
   for (const auto& link : links_) link->close(why);
 }
 
 void Replicas::on_closed(ReplicaLink& link) {
   if (link.was_too_slow()) counts_.too_slow++;
+  if (link.has_met_loss()) refusals_[form_of(link.peer())].stream_end = backlog_.end();
   std::erase(waiting_, &link);
   std::erase_if(links_, [&](const auto& each) { return each.get() == &link; });
   host_.on_replicas_changed();

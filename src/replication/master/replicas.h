@@ -4,10 +4,14 @@
 // Only one snapshot is written at a time. A replica that connects meanwhile shares it if it needs
 // the same format. Other replicas wait for the next snapshot.
 //
+// A replica of another make is refused if its copy would lack something (rdb/losses.h). That shows
+// only while a snapshot is written or a change is sent, so the refusal is remembered.
+//
 // Owner: the replication thread. The Host fills the backlog, and takes snapshots of the shards.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -15,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/bytes.h"
 #include "io/alarm_clock.h"
 #include "io/loop.h"
@@ -117,7 +122,15 @@ class Replicas final : private ReplicaLink::Owner {
     ReplicaPeer::Kind kind;
     std::optional<listpack::Backlen> backlen;
     bool with_keys, with_functions;
-    bool operator==(const Form&) const = default;
+    rdb::Losses refused_losses;
+    auto operator<=>(const Form&) const = default;
+  };
+  // Why replicas of one Form were refused. Until `until_ms`, they cost no further snapshot.
+  struct Refusal {
+    std::string why;
+    Backoff pause_ms{1000, 60'000};
+    int64_t until_ms = 0;
+    uint64_t stream_end = 0;  // Before this offset, the stream has a change that they cannot take.
   };
   // A snapshot that is still being written, and that later replicas can share.
   struct Sync {
@@ -132,6 +145,7 @@ class Replicas final : private ReplicaLink::Owner {
   bool go_on(ReplicaLink& link, const std::string& id, uint64_t offset);
   void choose_dialect(ReplicaLink& link, bool by_sync);
   bool is_due(ReplicaLink& link, int64_t now_us);
+  void end_sync();
   void drop_useless_sync();
   void give_snapshots();
   void on_event() override { host_.on_event(); }
@@ -149,6 +163,7 @@ class Replicas final : private ReplicaLink::Owner {
   std::vector<ReplicaLink*> waiting_;  // replicas that wait for a snapshot
   std::optional<Form> requested_;
   std::optional<Sync> sync_;
+  std::map<Form, Refusal> refusals_;
   int64_t second_ms_ = 0;  // time at which the links were last checked for timeouts
   Counts counts_;
   AlarmClock alarm_;

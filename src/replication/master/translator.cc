@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/numbers.h"
+#include "base/text.h"
 #include "replication/master/converter.h"
 
 namespace cobnut::replication {
@@ -66,7 +67,7 @@ class Translator::Scanner {
 
 void Translator::translate(Backlog::Reader& reader, std::string& out) {
   iovec piece{};
-  while (out.empty() && reader.next({&piece, 1}) > 0) {
+  while (out.empty() && refused_ == 0 && reader.next({&piece, 1}) > 0) {
     const size_t size = std::min(piece.iov_len, kTranslatedAtOnce);
     translate({static_cast<const char*>(piece.iov_base), size}, out);
     reader.advance(size);
@@ -76,7 +77,7 @@ void Translator::translate(Backlog::Reader& reader, std::string& out) {
 void Translator::translate(Bytes bytes, std::string& out) {
   std::string joined = std::exchange(held_, {});
   if (!joined.empty()) bytes = joined.append(bytes);
-  while (!bytes.empty()) {
+  while (!bytes.empty() && refused_ == 0) {
     if (to_copy_ > 0) {
       const size_t size = std::min<uint64_t>(to_copy_, bytes.size());
       out.append(bytes.substr(0, size));
@@ -115,7 +116,10 @@ bool Translator::take_command(Bytes& bytes, std::string& out) {
   if (!outer.ok()) return give_up(outer, out);
 
   const Bytes mark = inner.text(Converter::kHiddenMark.size());
-  if (const Head hidden = inner.head(); inner.ok() && unwraps(mark, hidden.name)) {
+  const Head hidden = inner.head();
+  if (inner.ok()) refused_ = losses_of(mark, hidden.name) & target_.refused_losses;
+  if (refused_ != 0) return true;
+  if (inner.ok() && unwraps(mark, hidden.name)) {
     to_copy_ = arg_bytes - inner.at();
     to_drop_ = kLineEnd.size();
     write_head(hidden, arg_at + inner.at() + to_drop_, out);
@@ -159,33 +163,22 @@ void Translator::write_head(const Head& head, size_t room, std::string& out) {
   out.append(text);
 }
 
-// Whether a hidden command comes out of its ECHO. It warns of what the replica misses.
-bool Translator::unwraps(Bytes mark, Bytes command) {
+// Whether a hidden command comes out of its ECHO.
+bool Translator::unwraps(Bytes mark, Bytes command) const {
   if (mark == Converter::kFallbackMark) return !target_.knows_extended_streams;
-  if (mark == Converter::kStreamMark) {
-    warn_of_stream_fallback();
-    return target_.knows_extended_streams;
-  }
-  if (mark != Converter::kHiddenMark || !Converter::is_field_ttl_command(command)) return false;
-  if (!target_.knows_field_ttls) warn_of_lost_ttls();
-  return target_.knows_field_ttls;
+  if (mark == Converter::kStreamMark) return target_.knows_extended_streams;
+  return mark == Converter::kHiddenMark && Converter::is_field_ttl_command(command) &&
+         target_.knows_field_ttls;
 }
 
-void Translator::warn_of_stream_fallback() {
-  if (target_.knows_extended_streams || std::exchange(has_warned_of_streams_, true)) return;
-  log::warning("replication",
-               "replica {} gets no idempotent ids of streams, and gets the entries that XNACK has "
-               "released as those of a consumer without a name. If it is Redis 8.8 or later, name "
-               "it in repl-xnack-replicas",
-               target_.name);
-}
-
-void Translator::warn_of_lost_ttls() {
-  if (std::exchange(has_warned_of_ttls_, true)) return;
-  log::warning("replication",
-               "replica {} gets no TTLs of hash fields, because it has not announced support for "
-               "them. If it supports them, as Redis 7.4 does, list it in repl-field-ttl-replicas",
-               target_.name);
+// What the replica misses of a hidden command.
+rdb::Losses Translator::losses_of(Bytes mark, Bytes command) const {
+  if (mark == Converter::kFallbackMark || mark == Converter::kStreamMark)
+    return target_.knows_extended_streams ? 0 : rdb::kLostStreamState;
+  const auto is = [command](Bytes name) { return equal_ignore_case(command, name); };
+  const bool loses_ttl =
+      is("spexpireat") || is("zpexpireat") || (is("hpexpireat") && !target_.knows_field_ttls);
+  return mark == Converter::kHiddenMark && loses_ttl ? rdb::kLostTtls : 0;
 }
 
 }  // namespace cobnut::replication

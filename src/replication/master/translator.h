@@ -7,6 +7,9 @@
 //   extended streams  their commands come out if the replica knows them, and else their fallbacks
 //   rename-command    a command gets its new name
 //
+// It stops before a command that would leave the replica with less than the master, unless the
+// operator has accepted that.
+//
 // A rewritten command ends at the same offset as the original. So offsets mean the same on all
 // servers, and a partial resync works between any two of them. A command that gets shorter has
 // empty lines before it, which every replica skips. A command that gets longer takes the place of
@@ -21,6 +24,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "rdb/losses.h"
 #include "replication/master/backlog.h"
 #include "replication/master/renames.h"
 
@@ -32,13 +36,14 @@ class Translator {
     std::string name;  // The replica's name in log lines.
     bool knows_field_ttls = false;
     bool knows_extended_streams = false;
+    rdb::Losses refused_losses = 0;
     bool counts_offsets = true;  // False after SYNC. Such a replica gets no empty lines.
     Renames renames;
   };
   explicit Translator(Target target) : target_(std::move(target)) {}
 
-  // Logs a warning if the replica gets extended streams only as their fallback, at most once.
-  void warn_of_stream_fallback();
+  // The loss before which the translation has stopped for good, or 0.
+  rdb::Losses refused() const { return refused_; }
 
   // Appends the translation of the next bytes of the stream, which may end anywhere. The first
   // bytes begin with a command. If they do not, the rest of the stream is only copied.
@@ -61,8 +66,8 @@ class Translator {
   bool give_up(const Scanner& scanner, std::string& out);
 
   void write_head(const Head& head, size_t room, std::string& out);
-  bool unwraps(Bytes mark, Bytes command);
-  void warn_of_lost_ttls();
+  bool unwraps(Bytes mark, Bytes command) const;
+  rdb::Losses losses_of(Bytes mark, Bytes command) const;
 
   const Target target_;
   std::string held_;        // An incomplete head or length, kept until more bytes arrive.
@@ -70,8 +75,7 @@ class Translator {
   uint64_t to_copy_ = 0;    // Bytes that are copied unchanged next.
   size_t to_drop_ = 0;      // Bytes that are skipped once to_copy_ is 0.
   uint64_t args_left_ = 0;  // Arguments of the current command that are not parsed yet.
-  bool has_warned_of_ttls_ = false;
-  bool has_warned_of_streams_ = false;
+  rdb::Losses refused_ = 0;
 };
 
 }  // namespace cobnut::replication
