@@ -25,8 +25,8 @@ NodeIds members_with_data(const BusContext& bus, const CopyList& list) {
 }
 
 // Returns the minimum number of synchronous replicas. In a cluster, the default is 1 if the shard
-// has a spare, and else 0. In a failover group it is the number of replicas that the master has left
-// after a minority of the group fails. That is 2 with five data nodes. With three or more data
+// has a spare, and else 0. In a failover group it is the number of replicas that the master has
+// left after a minority of the group fails. That is 2 with five data nodes. With three or more data
 // nodes, the default is at least 1.
 size_t floor_of(const BusContext& bus, const CopyList& list) {
   const BusSettings& settings = bus.settings;

@@ -56,8 +56,8 @@ bool is_singular(const PathSegment* segment) {
   return true;
 }
 
-// Whether RE2 and Redis surely read a pattern alike. Escapes, flags other than `i`, and classes that
-// are nested or combined may differ. So may a pattern that comes from the document.
+// Whether RE2 and Redis surely read a pattern alike. Escapes, flags other than `i`, and classes
+// that are nested or combined may differ. So may a pattern that comes from the document.
 bool is_portable_pattern(const FilterExpression& pattern) {
   if (pattern.kind != Op::kLiteral) return false;
   if (pattern.literal.kind() != Kind::kString) return true;
