@@ -181,6 +181,7 @@ PreflightReport run_preflight_checks(Options options) {
   if (options.dir.empty()) options.dir = ".";
   const bool is_other_user = belongs_to_other_user(options.dir);
   PreflightReport found;
+  found.in_directory = options.found;
   const auto add = [&](const std::string& obstacle) {
     const bool lacks_rights = obstacle.find(strerror(EACCES)) != std::string::npos;
     (is_other_user && lacks_rights ? found.of_this_user : found.certain)
