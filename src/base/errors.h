@@ -357,6 +357,9 @@ constexpr Bytes kBackupOfRedis =
 constexpr Bytes kIndeterminate =
     "INDETERMINATE The backups have not confirmed the last changes: they may or may not last. The "
     "connection is closed.";
+constexpr Bytes kUnsavedSetting =
+    "INDETERMINATE The change is in force, but a restart undoes it until settings.kept can be "
+    "written. The server log says why. The connection is closed.";
 constexpr Bytes kLostReply =
     "MISCONF The disk of the data log has failed: it is not known whether the last changes are on "
     "disk. The connection is closed.";

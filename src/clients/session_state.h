@@ -43,7 +43,9 @@ struct ReplyNeeds {
       0;  // the position of the session's last write, which the kernel must have (W10)
   uint32_t lease_losses = 0;  // with `lease`: as they were before the commands ran
   bool lease = false;         // this master has a lease again
-  bool any = false;           // one of the above is needed
+  // A changed option waits a short time for settings.kept. A user or a map must be in that file.
+  enum class Settings : uint8_t { kNone, kTried, kSaved } settings = Settings::kNone;
+  bool any = false;  // one of the above is needed
 
   void add_positions(const AwaitedPositions& more, Awaits which = kAwaitsAll) {
     positions.raise(more, which);
@@ -52,6 +54,10 @@ struct ReplyNeeds {
   void add_write(uint64_t position, Awaits which = kAwaitsAll) {
     if ((which & kAwaitsKernel) == 0 || position <= kernel) return;
     kernel = position;
+    any = true;
+  }
+  void add_settings(Settings need) {
+    if (need > settings) settings = need;
     any = true;
   }
   void add_lease(uint32_t losses_before) {

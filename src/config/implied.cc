@@ -66,6 +66,8 @@ constexpr ImpliedRule kImpliedRules[] = {
      "the last run has ended with the AOF on"},
     {"keep-settings", rules_group, "yes", kBecauseOfGroup},
     {"keep-settings", [](const Options& o) { return o.appendonly; }, "yes", "the AOF is on"},
+    {"keep-settings", [](const Options& o) { return o.found.has_kept_settings; }, "yes",
+     "settings.kept has changes"},
     {"save", [](const Options& o) { return o.found.has_redis_conf && rules_own_dump(o); },
      kRedisSavePoints, "Redis has these save points if its file has no save line"},
     {"save", rules_only_copy, kRedisSavePoints, "no key is evicted, and the AOF is off"},

@@ -66,6 +66,11 @@ std::optional<SettingsVersion> SettingsVersion::of(Bytes text) {
   return SettingsVersion{*epoch, *serial, *id};
 }
 
+bool KeptSettings::has_users() const {
+  const auto first = entries.lower_bound({SettingKind::kUser, ""});
+  return first != entries.end() && first->first.kind == SettingKind::kUser;
+}
+
 KeptSettings KeptSettings::shared_part() const {
   KeptSettings shared{version};
   for (const auto& [name, entry] : entries) {

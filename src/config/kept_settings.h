@@ -59,6 +59,7 @@ struct KeptSettings {
   SettingsVersion version;
   std::map<SettingName, KeptSetting> entries;
 
+  bool has_users() const;
   KeptSettings shared_part() const;  // what the other members get
   std::string text() const;
   static Result<KeptSettings> of(Bytes text);  // No error shows a value.

@@ -22,6 +22,7 @@ constexpr std::array<Bytes, 2> kScriptKeys = {"all", "declared"};
 constexpr std::array<Bytes, 3> kSupervised = {"no", "auto", "systemd"};
 constexpr std::array<Bytes, 3> kAccess = {"no", "local", "yes"};
 constexpr std::array<Bytes, 2> kNewChannels = {"allchannels", "resetchannels"};
+constexpr std::array<Bytes, 2> kRestoredUsers = {"kept", "configured"};
 constexpr std::array<Bytes, 2> kAllocators = {"pooled", "standard"};
 constexpr std::array<Bytes, 10> kPolicies = {
     "volatile-lru", "volatile-lfu",   "volatile-random", "volatile-ttl", "allkeys-lru",
@@ -440,6 +441,18 @@ const Option kProcessRows[] = {
      .ours = true,
      .doc = "With no, a start ignores the kept settings, and renames their file. Give it only as a "
             "flag."},
+    {.name = "settings-in-backups",
+     .field = &Options::settings_in_backups,
+     .runtime = Runtime::kShared,
+     .ours = true,
+     .doc = "The data hold the kept users, maps and shared options, with their secrets. So do "
+            "backups, the archive, dumps and replicas."},
+    {.name = "restored-users",
+     .field = &Options::restored_users,
+     .names = kRestoredUsers,
+     .ours = true,
+     .doc = "Which users count after a restore. kept: the start stops if it lacks the changes that "
+            "commands had made to them; configured: it starts without these."},
 };
 
 const Option kMonitoringRows[] = {

@@ -286,6 +286,8 @@ struct Options {
   Supervised supervised = Supervised::kNo;
   bool keep_settings = false;
   bool load_kept_settings = true;
+  bool settings_in_backups = false;
+  std::string restored_users = "kept";
   std::string dir;  // working directory; empty: where it was started. Absolute once it runs
 
   // monitoring
@@ -330,6 +332,7 @@ struct Options {
     bool has_read_only_dir = false;  // The server cannot write to `dir`.
     bool has_foreign_dump = false;   // Another running server uses dump.rdb.
     bool has_live_aof = false;       // The last run has ended with the AOF on.
+    bool has_kept_settings = false;  // The file settings.kept has an entry.
     std::optional<FoundMember> member;
 
     // Whether the server may write dump.rdb although no option or command asks for that.

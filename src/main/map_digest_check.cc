@@ -11,15 +11,6 @@
 #include "settings/requests.h"
 
 namespace cobnut {
-namespace {
-
-// Then a replica has each change of a map before its master's digest. The master reports a
-// difference that lasts.
-bool shares_maps(const Server& server) {
-  return keeps_settings(server) && server.cluster.group != nullptr;
-}
-
-}  // namespace
 
 void adopt_stores_at_start(Server& server) {
   if (has_current_store_record(server)) return;
@@ -76,7 +67,8 @@ void MapDigestCheck::tick() {
     if (remove_ages_of_other_maps(server_, false))
       publish_record(server_, Maps::kDigestRecord, digest);
   } else if (replication.replication->stats().link == LinkState::kConnected &&
-             !shares_maps(server_)) {
+             !shares_settings(server_)) {
+    // A replica that shares them has each change of a map before its master's digest.
     return warn_of_lasting_difference();
   }
   differs_since_ms_.reset();

@@ -131,6 +131,9 @@ struct SettingsState {
   // It stands for the version of the kept settings, and is 0 without keep-settings.
   std::atomic<uint64_t> fingerprint{0};
   std::atomic<uint64_t> kept{0}, unapplied{0};  // how many settings are kept; and not in force
+  // How far the changes that commands have put into force are saved. Their replies wait for that.
+  enum class Saving : uint8_t { kDone, kPending, kOverdue, kFailed };
+  std::atomic<Saving> saving{Saving::kDone};
 };
 
 struct Server {

@@ -213,6 +213,7 @@ Status change_options(Server& server, const ChangeScope& scope,
   Status changed = server.options.update([&](Options& after) -> Status {
     before = after;
     RETURN_IF_ERROR(edit(after));
+    if (after.appendonly && !after.is_written("keep-settings")) after.keep_settings = true;
     has_other_maps = after.maps != before.maps;
     return prepare_options(server, scope, before, after);
   });

@@ -8,8 +8,8 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "config/archive_checks.h"
-#include "executor/publish_record.h"
 #include "settings/digests.h"
+#include "settings/in_data.h"
 
 namespace cobnut {
 namespace {
@@ -17,9 +17,10 @@ namespace {
 constexpr size_t kSettingsJobsMax = 10'000;  // limits how many clients may wait for this thread
 constexpr std::chrono::milliseconds kSettingsTick{50};
 constexpr int64_t kSettingsRetryMs = 1000;
-constexpr size_t kNamesLoggedMax = 1000;  // bytes
+constexpr int64_t kOptionPatienceMs = 3000;  // The reply to CONFIG SET waits so long for the disk.
+constexpr size_t kNamesLoggedMax = 1000;     // bytes
 
-constexpr Bytes kVersionRecord = "settings";  // the dataset record with the settings version
+using Saving = SettingsState::Saving;
 
 // `dir` needs a restart, since the paths of settings.kept and the aclfile would not follow it.
 bool needs_restart(const SettingName& name) {
@@ -38,6 +39,10 @@ std::string names_for_log(const std::vector<std::string>& names) {
 SettingValues edits_to_apply(const Configuration& adopted, const Configuration& newer,
                              const SettingValues& in_force, const SettingValues& kept) {
   SettingValues edits = adopted.edits_in(newer);
+  // Unless it is written, keep-settings begins with the AOF, and then stays on.
+  if (const SettingName keep{SettingKind::kOption, "keep-settings"};
+      !adopted.entry(keep) && !newer.entry(keep))
+    edits.erase(keep);
   for (auto& [name, value] : edits) {
     const SettingValue before = value_in(adopted.values, name), now = value_in(in_force, name);
     if (kept.contains(name)) {
@@ -94,8 +99,8 @@ SettingsKeeper::SettingsKeeper(Server& server, const CommandLine& line, Configur
 // ---- The thread
 
 Status SettingsKeeper::start() {
-  if (!keeps_) return Ok{};
   RETURN_IF_ERROR(ledger_.open());
+  if (!keeps_) return Ok{};
   const MutexLock lock(mutex_);
   return start_thread_once();
 }
@@ -139,9 +144,10 @@ void SettingsKeeper::run() {
     // The stop flag is read before the queue, so that a job posted just before a stop still runs.
     const bool is_stopping = thread_.is_stopping();
     ledger_.follow_files();
+    save_changes();
     const std::function<void()> job = take_job();
     if (job) job();
-    if (!job && is_stopping) return;
+    if (!job && is_stopping) return ledger_.save_if_needed();
     if (keeps_ && !is_stopping && server_.lifecycle.phase() <= Phase::kServing) {
       if (monotonic_clock_ms() >= retry_ms) {
         ledger_.retry();
@@ -149,11 +155,82 @@ void SettingsKeeper::run() {
       }
       if (server_.cluster.group != nullptr) sharing_.tick();
     }
-    if (!job) keeps_ ? static_cast<void>(thread_.wait_for(kSettingsTick)) : thread_.wait();
+    show_saving();
+    if (job) continue;
+    if (keeps_ && server_.cluster.group != nullptr) {
+      thread_.wait_for(kSettingsTick);
+    } else if (!ledger_.is_saved() || server_.settings.unapplied.load() > 0) {
+      thread_.wait_for(std::chrono::milliseconds(kSettingsRetryMs));
+    } else {
+      thread_.wait();
+    }
   }
 }
 
-// ---- Changes
+// ---- Changes that commands have put into force
+
+bool SettingsKeeper::note_change(const std::set<SettingName>& names, const Options& in_force) {
+  MutexLock lock(mutex_);
+  if (in_force.keep_settings && !keeps_ && !is_closed_) {
+    const Status started = start_thread_once();
+    if (!started.ok()) log::warning("config", "settings are not kept: {}", started.error());
+    keeps_ = started.ok();
+  }
+  for (const SettingName& name : names) {
+    if (keeps_ || name.kind == SettingKind::kOption) changed_.insert(name);
+  }
+  if (!keeps_ || is_closed_) return false;
+  has_changes_ = true;
+  if (const Saving saving = server_.settings.saving.load();
+      saving == Saving::kDone || saving == Saving::kFailed) {
+    pending_since_ms_ = monotonic_clock_ms();
+    server_.settings.saving.store(Saving::kPending);
+  }
+  lock.unlock();
+  thread_.wake();
+  return true;
+}
+
+// The ledger reads the values anew, so it ends with the last one, in whichever order clients came.
+void SettingsKeeper::save_changes() {
+  MutexLock lock(mutex_);
+  if (!std::exchange(has_changes_, false)) return;
+  std::set<SettingName> names = std::exchange(changed_, {});
+  lock.unlock();
+  if (!ledger_.keeps()) {  // The earlier changes of this run are to last as long as its data too.
+    ledger_.begin_keeping();
+    const SettingsDraft now = ledger_.draft_now();
+    for (const auto& [name, value] :
+         changes_between(files_.adopted().values, values_of(now.options, now.users))) {
+      if (name.kind != SettingKind::kOption) names.insert(name);
+    }
+  }
+  ledger_.follow_files();
+  ledger_.record(names);
+  note_settings_in_data(true);
+  show_saving();
+}
+
+void SettingsKeeper::show_saving() {
+  const Saving now = ledger_.is_saved() ? Saving::kDone : Saving::kFailed;
+  const MutexLock lock(mutex_);
+  if (!has_changes_ && server_.settings.saving.exchange(now) != now) server_.positions_moved();
+}
+
+// An operator may need CONFIG SET to get away from a disk that hangs.
+void SettingsKeeper::notice_stall() {
+  if (server_.settings.saving.load() != Saving::kPending) return;
+  MutexLock lock(mutex_);
+  if (server_.settings.saving.load() != Saving::kPending ||
+      monotonic_clock_ms() < pending_since_ms_ + kOptionPatienceMs)
+    return;
+  server_.settings.saving.store(Saving::kOverdue);
+  lock.unlock();
+  server_.positions_moved();
+  log::warning("config", "changed settings are in force, but still wait to be saved");
+}
+
+// ---- Changes that this thread runs
 
 // Runs `edit` on a copy of the settings, and returns the values that it has set. A new requirepass
 // also changes the user `default`.
@@ -251,6 +328,7 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
   }
   files_.adopt(*newer, edits);
   ledger_.follow_files();
+  if (!keeps_) note_change({}, ledger_.draft_now().options);  // It may have turned the AOF on.
   for (const std::string& note : newer->notes) {
     if (std::ranges::count(adopted.notes, note) == 0) log::warning("config", "{}", note);
   }
@@ -263,12 +341,14 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
 
 // Warns if the loaded data were written under a newer settings version than settings.kept has.
 // Outside a failover group, the data may come from an unrelated master, whose versions are not
-// comparable. So a server outside a group warns only if its settings.kept has no version at all.
+// comparable. So only a master warns there, and only if its settings.kept has no version at all.
 void SettingsKeeper::check_version_of_data() const {
-  const auto of_data = SettingsVersion::of(server_.replica_set_records.get(kVersionRecord));
+  const std::optional<SettingsVersion> of_data = version_of_users_in(server_);
   const SettingsVersion own = ledger_.version();
   if (!of_data || *of_data <= own) return;
-  if (server_.cluster.group == nullptr && own != SettingsVersion()) return;
+  if (server_.cluster.group == nullptr &&
+      (own != SettingsVersion() || server_.replication.is_replica.load()))
+    return;
   log::warning(
       "config",
       "the data were written under kept settings that this server lacks. So the configuration "
@@ -292,14 +372,17 @@ void SettingsKeeper::renew_digests() {
 
 void SettingsKeeper::tick() {
   if (server_.cluster.shows_slots()) renew_digests();
-  note_version_in_data(false);
+  notice_stall();
+  const std::array<uint64_t, 4> inputs = {server_.settings.fingerprint.load(),
+                                          server_.settings.kept.load(), server_.options.version(),
+                                          server_.replica_set_records.changes()};
+  if (inputs != noted_in_data_ && note_settings_in_data(false)) noted_in_data_ = inputs;
 }
 
-void SettingsKeeper::note_version_in_data(bool waits) {
-  const std::string text = server_.settings.kept.load() > 0 ? ledger_.version().text() : "";
-  if (!server_.replication.is_replica.load() && server_.lifecycle.has_data() &&
-      server_.replica_set_records.get(kVersionRecord) != text)
-    publish_record(server_, kVersionRecord, text, waits);
+bool SettingsKeeper::note_settings_in_data(bool waits) {
+  if (server_.replication.is_replica.load() || !server_.lifecycle.has_data()) return false;
+  return write_settings_into_data(
+      server_, [this] { return ledger_.kept(); }, waits);
 }
 
 void SettingsKeeper::warn_of_edits() const {

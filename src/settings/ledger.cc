@@ -13,6 +13,7 @@
 #include "base/sha1.h"
 #include "base/text.h"
 #include "server_state/user_sources.h"
+#include "settings/in_data.h"
 
 namespace cobnut {
 namespace {
@@ -54,6 +55,26 @@ Status write_kept_file(const std::string& path, const KeptSettings& kept,
   return Error{"ERR cannot save " + printable(path) + ": " + strerror(error)};
 }
 
+bool may_keep(const Options& options) {
+  return options.keep_settings || !options.is_written("keep-settings");
+}
+
+// Returns the settings that a start begins with. A server that has kept any goes on keeping, also
+// without the AOF, since it would otherwise admit the users that commands have deleted.
+Result<KeptSettings> find_kept_settings(const Configuration& configuration, Options& options,
+                                        LedgerStart& start) {
+  const bool has_file = access(start.path.c_str(), F_OK) == 0;
+  Result<KeptSettings> own = has_file ? read_kept_file(start.path) : KeptSettings();
+  RETURN_IF_ERROR(own);
+  Result<KeptSettings> of_backup = settings_of_restored_data(options, *own);
+  RETURN_IF_ERROR(of_backup);
+  KeptSettings kept = after_restore(*own, *of_backup, configuration, options);
+  start.is_restored = kept != *own;
+  options.found.has_kept_settings = !kept.entries.empty();
+  options.keep_settings |= options.found.has_kept_settings;
+  return kept;
+}
+
 }  // namespace
 
 // ---- Startup
@@ -62,15 +83,17 @@ Result<LedgerStart> LedgerStart::load(const Configuration& configuration, Option
                                       acl::UserList& users, std::vector<std::string>& notes) {
   // --load-kept-settings no is for one start only. Reset it, so CONFIG REWRITE does not save it.
   const bool loads = std::exchange(options.load_kept_settings, true);
-  LedgerStart start{kept_file_of(options), options.keep_settings, options.keep_settings && !loads};
-  if (!start.keeps && access(start.path.c_str(), F_OK) == 0) {
+  LedgerStart start{kept_file_of(options), options.keep_settings, may_keep(options) && !loads};
+  if (!may_keep(options) && access(start.path.c_str(), F_OK) == 0) {
     notes.push_back("keep-settings is no, so " + start.path +
                     " is ignored: users that commands have deleted are back");
   }
-  if (!start.keeps || !loads) return start;
-  Result<KeptSettings> kept = read_kept_file(start.path);
+  if (!may_keep(options) || !loads) return start;
+  Result<KeptSettings> kept = find_kept_settings(configuration, options, start);
   RETURN_IF_ERROR(kept);
-  LedgerStep step = step_for_start(std::move(*kept), configuration, options, notes);
+  start.keeps = options.keep_settings;
+  if (!start.keeps) return start;
+  LedgerStep step = step_for_start(std::move(*kept), configuration, options);
   start.state = std::move(step.next);
 
   const acl::Catalog catalog = catalog_of(command_table());
@@ -92,30 +115,42 @@ Result<LedgerStart> LedgerStart::load(const Configuration& configuration, Option
 }
 
 Status check_kept_settings(const Options& options) {
-  if (!options.keep_settings) return Ok{};
-  if (options.load_kept_settings) RETURN_IF_ERROR(read_kept_file(kept_file_of(options)));
-  if (access(options.dir.c_str(), W_OK | X_OK) == 0) return Ok{};
+  const std::string path = kept_file_of(options);
+  if (may_keep(options) && options.load_kept_settings && access(path.c_str(), F_OK) == 0)
+    RETURN_IF_ERROR(read_kept_file(path));
+  if (!options.keep_settings || access(options.dir.c_str(), W_OK | X_OK) == 0) return Ok{};
   return Error{"keep-settings: cannot write to " + options.dir + ": " + strerror(errno)};
 }
 
 Ledger::Ledger(Server& server, ConfigFiles& files, LedgerStart start)
     : server_(server),
       files_(files),
+      first_directory_(parent_of(start.path)),
       path_(std::move(start.path)),
       keeps_(start.keeps),
       discards_file_(start.discards_file),
+      is_restored_(start.is_restored),
       context_{server.options.current().has_failover_group(),
                server.options.current().failover_vote_only},
       state_(std::move(start.state)) {
-  if (!keeps_) return;
-  context_.adopted = files.adopted();
+  if (keeps_) begin_keeping();
+}
+
+void Ledger::begin_keeping() {
+  keeps_ = true;
+  context_.adopted = files_.adopted();
   publish(state());
 }
 
 // Schedules a rewrite of settings.kept if a config file edit overrode a saved value at startup. The
 // rewrite removes the old value, which would otherwise return if the user undid the edit.
 Status Ledger::open() {
-  if (!keeps_ || access(path_.c_str(), F_OK) != 0) return Ok{};
+  if (is_restored_) {
+    log::info("config", "the kept settings come from the restored data");
+    const Status saved = write_kept_file(path_, kept());
+    return saved.ok() ? saved : Error{cause_in_reply(saved.error())};
+  }
+  if (!(keeps_ || discards_file_) || access(path_.c_str(), F_OK) != 0) return Ok{};
   if (discards_file_) {
     log::warning("config", "this start ignores the kept settings, and moves them to {}.old", path_);
     return rename_durably(path_, path_ + ".old");
@@ -147,8 +182,6 @@ SettingErrors Ledger::unapplied() const {
   return state_.failed;
 }
 
-std::string Ledger::directory() const { return parent_of(path_); }
-
 SettingsDraft Ledger::draft_now() const {
   const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kSettings);
   return {server_.options.current(), server_.users.all()};
@@ -159,11 +192,6 @@ SettingsDraft Ledger::draft_now() const {
 Status Ledger::commit_step(LedgerStep step, SaveRule rule, uint64_t asking_id) {
   const bool saves_afterwards = rule == SaveRule::kBestEffort && step.next.kept != kept();
   if (rule == SaveRule::kAllOrNothing) RETURN_IF_ERROR(save_and_apply(step, asking_id));
-  for (const auto& [name, value] : step.changes) {
-    if (!step.next.kept.entries.contains(name)) continue;
-    if (const auto warning = flag_warning(context_.adopted, name, value))
-      log::warning("config", "{}", *warning);
-  }
   adopt_overridden(std::move(step.changes));
   publish(std::move(step.next));
   return saves_afterwards ? save() : Ok{};
@@ -256,6 +284,19 @@ Status Ledger::commit(KeptSettings next, const SettingValues& changes, uint64_t 
                      asking_id);
 }
 
+void Ledger::record(const std::set<SettingName>& names) {
+  look_at_files();
+  const SettingsDraft now = draft_now();
+  const SettingValues in_force = values_of(now.options, now.users);
+  SettingValues changes;
+  for (const SettingName& name : names) changes[name] = value_in(in_force, name);
+  KeptSettings next = with_changes(changes, {});
+  const bool is_new = next != kept();
+  static_cast<void>(commit_step(step_for_command(state(), std::move(next), std::move(changes)),
+                                SaveRule::kBestEffort));
+  if (!is_new) save_if_needed();
+}
+
 // ---- Changes that come from another member of the failover group
 
 Status Ledger::check(const KeptSettings& proposed) const {
@@ -289,22 +330,33 @@ void Ledger::apply_pending() {
 
 // ---- Upkeep
 
+// The file moves with the data to another `dir`. Returns true if the member's own login has changed.
+bool Ledger::follow_options() {
+  const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kSettings);
+  const Options& options = server_.options.current();
+  if (const std::string path = kept_file_of(options); std::exchange(path_, path) != path)
+    is_unsaved_ |= kept() != KeptSettings();
+  const std::set<SettingName> login = login_settings(options);
+  return std::exchange(context_.own_login, login) != login;
+}
+
 void Ledger::follow_files() {
   context_.on_disk.reset();
+  if (!keeps_) return;
   const uint64_t generation = files_.generation();
-  if (!keeps_ || std::exchange(generation_, generation) == generation) return;
+  const bool has_other_login = follow_options();
+  if (std::exchange(generation_, generation) == generation && !has_other_login) return;
   context_.adopted = files_.adopted();
   LedgerState next = state();
-  next.kept = after_edits(std::move(next.kept), context_.adopted, context_.is_in_group);
+  next.kept = after_edits(std::move(next.kept), context_.adopted, context_);
   static_cast<void>(commit_step({std::move(next)}, SaveRule::kBestEffort));
 }
 
 SettingValues Ledger::values_under(const Configuration& newer) const {
-  const KeptSettings next = after_edits(kept(), newer, context_.is_in_group);
+  const KeptSettings next = after_edits(kept(), newer, context_);
   SettingValues values;
   for (const auto& [name, entry] : next.entries) {
-    if (name.kind != SettingKind::kMap && !newer.is_of_flag(name))
-      values[name] = value_after_edits(newer, name, entry);
+    if (name.kind != SettingKind::kMap) values[name] = value_after_edits(newer, name, entry);
   }
   return values;
 }
@@ -313,13 +365,18 @@ SettingValues Ledger::edited_shared() const {
   SettingValues values;
   const MutexLock lock(mutex_);
   for (const auto& [name, entry] : state_.kept.entries) {
-    if (entry.is_outranked()) values[name] = value_after_edits(context_.adopted, name, entry);
+    if (entry.is_outranked() && is_shared(name))
+      values[name] = value_after_edits(context_.adopted, name, entry);
   }
   return values;
 }
 
-void Ledger::retry() {
+void Ledger::save_if_needed() {
   if (is_unsaved_) static_cast<void>(save());
+}
+
+void Ledger::retry() {
+  save_if_needed();
   apply_pending();
 }
 

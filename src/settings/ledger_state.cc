@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "config/map_fields.h"
+#include "peer/login.h"
 
 namespace cobnut {
 namespace {
@@ -17,7 +18,6 @@ constexpr char kNeedsProtectedConfigs[] =
     "it changes a protected field, and enable-protected-configs does not allow that here";
 
 SettingBasis basis_in(const Configuration& configuration, const SettingName& name) {
-  if (configuration.is_of_flag(name)) return {};
   return {digest_of_value(configuration.entry(name)),
           name.kind == SettingKind::kUser ? value_in(configuration.values, name) : std::nullopt};
 }
@@ -35,17 +35,9 @@ const Configuration& files_for_change(const LedgerContext& context, const Settin
 bool is_edited_in(const Configuration& configuration, const SettingName& name,
                   const KeptSetting& entry) {
   if (entry.is_outranked() && name.kind == SettingKind::kMap) return true;
-  return entry.basis != SettingBasis() &&
-         entry.basis.digest != digest_of_value(configuration.entry(name));
-}
-
-// Returns the startup value of a setting that has both a saved `value` and a command-line flag. The
-// flag wins, but --requirepass replaces only the passwords of the user `default`.
-// REQUIRES: configuration.is_of_flag(name)
-SettingValue value_beside_flag(const Configuration& configuration, const SettingName& name,
-                               const SettingValue& value) {
-  return configuration.sets_only_password(name) ? configuration.with_own_password(value)
-                                                : value_in(configuration.values, name);
+  // Version 0.7.0 saved no basis for a flag, so nothing shows that the flag is still the same.
+  if (entry.basis == SettingBasis()) return configuration.is_of_flag(name);
+  return entry.basis.digest != digest_of_value(configuration.entry(name));
 }
 
 // A vote-only member of a failover group ignores maps (settings for a key prefix). It holds no
@@ -95,8 +87,10 @@ uint64_t highest_stamp(const KeptSettings& kept) {
 
 // Raises the version of `next` if it differs from `before`. In a failover group, only a difference
 // in the group-wide settings counts.
-KeptSettings with_next_version(const KeptSettings& before, KeptSettings next, bool is_in_group) {
-  if (is_in_group ? next.shared_part() != before.shared_part() : next != before)
+KeptSettings with_next_version(const KeptSettings& before, KeptSettings next,
+                               const LedgerContext& context) {
+  if (context.is_in_group ? context.shared_part(next) != context.shared_part(before)
+                          : next != before)
     next.version.serial++;
   return next;
 }
@@ -120,8 +114,28 @@ void mark_untried(LedgerState& state, const SettingName& name) {
 
 }  // namespace
 
+std::set<SettingName> login_settings(const Options& options) {
+  if (!options.has_failover_group() || !options.cluster_secret_file.empty()) return {};
+  const SettingName user{SettingKind::kUser, std::string(login_at_nodes(options).user())};
+  // requirepass is the password of `default`, and also stands in for masterauth.
+  if (user != kDefaultUserName && !options.masterauth.empty()) return {user};
+  return {user, kDefaultUserName, kRequirepass};
+}
+
+bool is_shared_under(const Options& options, const SettingName& name) {
+  return LedgerContext{.is_in_group = options.has_failover_group(),
+                       .own_login = login_settings(options)}
+      .is_shared(name);
+}
+
 bool LedgerContext::is_shared(const SettingName& name) const {
-  return is_in_group && name.runtime() == Runtime::kShared;
+  return is_in_group && name.runtime() == Runtime::kShared && !own_login.contains(name);
+}
+
+KeptSettings LedgerContext::shared_part(const KeptSettings& kept) const {
+  KeptSettings shared = kept.shared_part();
+  for (const SettingName& name : own_login) shared.entries.erase(name);
+  return shared;
 }
 
 // Returns true if a command that sets `name` overrides a config file edit that was not reloaded
@@ -140,17 +154,19 @@ void check_transition(const LedgerState& before, const LedgerState& next,
   for (const SettingName& name : next.untried) ASSERT(!next.failed.contains(name));
   // An entry that a config file edit overrides (outranks) is dropped, unless it is group-wide.
   for (const auto& [name, entry] : next.kept.entries)
-    DEBUG_ASSERT(!entry.is_outranked() || context.is_shared(name));
+    DEBUG_ASSERT(!entry.is_outranked() ||
+                 (context.is_in_group && name.runtime() == Runtime::kShared));
   DEBUG_ASSERT(next.kept.version >= before.kept.version);
   // Members compare only versions, so each change of a group-wide setting needs a new version.
   DEBUG_ASSERT(!context.is_in_group || next.kept.version != before.kept.version ||
-               next.kept.shared_part() == before.kept.shared_part());
+               context.shared_part(next.kept) == context.shared_part(before.kept));
 }
 
 // ---- Changes that begin at this server
 
 // Returns the content of settings.kept after `changes`. A value that the config files have too is
-// not saved, unless it is group-wide: other members may have other config files.
+// not saved, unless it is group-wide, since other members may have other config files. One that the
+// files only imply is saved, since it would otherwise follow the other options again.
 KeptSettings after_changes(const KeptSettings& before, const LedgerContext& context,
                            const SettingValues& changes, const Options& in_force,
                            bool is_local_client) {
@@ -160,8 +176,7 @@ KeptSettings after_changes(const KeptSettings& before, const LedgerContext& cont
     if (name.runtime() < Runtime::kLocal) continue;
     const Configuration& files = files_for_change(context, name);
     const SettingBasis basis = basis_in(files, name);
-    if (!context.is_shared(name) && !files.is_of_flag(name) &&
-        value == value_in(files.values, name)) {
+    if (!context.is_shared(name) && !files.implies(name) && value == value_in(files.values, name)) {
       next.entries.erase(name);
       continue;
     }
@@ -174,7 +189,7 @@ KeptSettings after_changes(const KeptSettings& before, const LedgerContext& cont
     entry = {value, ++stamp, is_by_local_client, false, basis};
   }
   forget_old_deletions(next, context.adopted);
-  return with_next_version(before, std::move(next), context.is_in_group);
+  return with_next_version(before, std::move(next), context);
 }
 
 KeptSettings after_renewal(const KeptSettings& before, const LedgerContext& context,
@@ -182,13 +197,13 @@ KeptSettings after_renewal(const KeptSettings& before, const LedgerContext& cont
   KeptSettings next = before;
   KeptSetting& entry = next.entries.at(name);
   if (is_old_deletion(entry, next)) entry.stamp = highest_stamp(next) + 1;
-  return with_next_version(before, std::move(next), context.is_in_group);
+  return with_next_version(before, std::move(next), context);
 }
 
 KeptSettings after_removal(const KeptSettings& before, const LedgerContext& context,
                            KeptSettings next, const SettingName& name) {
   next.entries.erase(name);
-  return with_next_version(before, std::move(next), context.is_in_group);
+  return with_next_version(before, std::move(next), context);
 }
 
 LedgerStep step_for_command(LedgerState state, KeptSettings kept, SettingValues changes) {
@@ -206,6 +221,10 @@ Result<SettingValues> permitted_values(const KeptSettings& proposed, const Ledge
                                        const Options& in_force) {
   SettingValues values;
   for (const auto& [name, entry] : proposed.entries) {
+    if (context.own_login.contains(name)) {
+      return Error{"ERR it has no cluster-secret-file, and logs in with " + name.shown() +
+                   ". Give all members the secret, or the same masteruser and masterauth"};
+    }
     if (!context.is_shared(name) || !is_for_member(name, context.only_votes)) continue;
     if (!permits_entry(context, name, entry, in_force))
       return Error{"ERR " + name.shown() + ": " + kNeedsProtectedConfigs};
@@ -216,7 +235,7 @@ Result<SettingValues> permitted_values(const KeptSettings& proposed, const Ledge
 
 LedgerStep step_for_received(const LedgerState& before, const LedgerContext& context,
                              const KeptSettings& shared, const Options& in_force) {
-  LedgerStep step{{shared.shared_part(), before.untried, before.failed}};
+  LedgerStep step{{context.shared_part(shared), before.untried, before.failed}};
   auto& entries = step.next.kept.entries;
   for (auto& [name, entry] : entries) {
     const auto known = before.kept.entries.find(name);
@@ -252,8 +271,11 @@ LedgerStep step_for_pending(const LedgerState& before, const LedgerContext& cont
     if (!is_for_member(name, context.only_votes)) continue;
     const auto named = step.next.kept.entries.find(name);
     if (named == step.next.kept.entries.end()) {
-      if (context.adopted.values.contains(name) || name.kind != SettingKind::kOption)
+      if (context.adopted.implies(name)) {
+        step.changes[name] = std::nullopt;
+      } else if (context.adopted.values.contains(name) || name.kind != SettingKind::kOption) {
         step.changes[name] = value_in(context.adopted.values, name);
+      }
       continue;
     }
     KeptSetting& entry = named->second;
@@ -273,22 +295,21 @@ LedgerStep step_for_pending(const LedgerState& before, const LedgerContext& cont
 // Lets config file edits override the values saved in `kept`, and normally erases those entries. A
 // group-wide entry stays, marked as overridden (is_outranked), until this server is the master and
 // can send the edit to the group.
-KeptSettings after_edits(KeptSettings kept, const Configuration& configuration, bool is_in_group) {
+KeptSettings after_edits(KeptSettings kept, const Configuration& configuration,
+                         const LedgerContext& context) {
   for (auto& [name, entry] : kept.entries) {
-    if (configuration.is_of_flag(name)) continue;
     if (!is_edited_in(configuration, name, entry)) {
       entry.basis = basis_in(configuration, name);
       continue;
     }
     entry.basis.is_outranked = true;
-    if (is_in_group) continue;
+    if (context.is_shared(name)) continue;
     entry.value = value_after_edits(configuration, name, entry);
     if (entry.value != value_in(configuration.values, name))
       entry.basis = basis_in(configuration, name);
   }
   std::erase_if(kept.entries, [&](const auto& named) {
-    return named.second.is_outranked() &&
-           !(is_in_group && named.first.runtime() == Runtime::kShared);
+    return named.second.is_outranked() && !context.is_shared(named.first);
   });
   return kept;
 }
@@ -296,35 +317,44 @@ KeptSettings after_edits(KeptSettings kept, const Configuration& configuration, 
 SettingValue value_after_edits(const Configuration& configuration, const SettingName& name,
                                const KeptSetting& entry) {
   if (!entry.is_outranked()) return entry.value;
+  if (!entry.basis.rules && configuration.sets_only_password(name))
+    return configuration.with_own_password(entry.value);
   return value_after_edit(name, entry.basis.rules, value_in(configuration.values, name),
                           entry.value);
 }
 
-std::optional<std::string> flag_warning(const Configuration& configuration, const SettingName& name,
-                                        const SettingValue& value) {
-  if (!configuration.is_of_flag(name) || value == value_beside_flag(configuration, name, value))
-    return std::nullopt;
-  return "a flag or standard input sets " + name.shown() +
-         ", so each start undoes its kept value: move it into the configuration file";
-}
-
 LedgerStep step_for_start(KeptSettings kept, const Configuration& configuration,
-                          const Options& options, std::vector<std::string>& notes) {
-  LedgerStep step{{after_edits(std::move(kept), configuration, options.has_failover_group())}};
+                          const Options& options) {
+  // Kept options decide which login is this member's own, so Ledger::follow_files() sees to that.
+  const LedgerContext context{.is_in_group = options.has_failover_group()};
+  LedgerStep step{{after_edits(std::move(kept), configuration, context)}};
   for (const auto& [name, entry] : step.next.kept.entries) {
     if (name.runtime() < Runtime::kLocal || !is_for_member(name, options.failover_vote_only))
       continue;
-    if (configuration.is_of_flag(name)) {
-      step.changes[name] = value_beside_flag(configuration, name, entry.value);
-      if (const auto warning = flag_warning(configuration, name, entry.value))
-        notes.push_back(*warning);
-    } else if (entry.is_forbidden && !entry.is_outranked()) {
+    if (entry.is_forbidden && !entry.is_outranked()) {
       step.next.failed[name] = kNeedsProtectedConfigs;
     } else {
       step.changes[name] = value_after_edits(configuration, name, entry);
     }
   }
   return step;
+}
+
+// A restored copy must not reach a database that its own configuration could not name by a command.
+KeptSettings after_restore(KeptSettings own, const KeptSettings& of_backup,
+                           const Configuration& configuration, const Options& options) {
+  const LedgerContext context{.adopted = configuration};
+  const size_t known = own.entries.size();
+  for (auto [name, entry] : of_backup.entries) {
+    if (name.runtime() != Runtime::kShared || (known > 0 && name.kind != SettingKind::kUser))
+      continue;
+    entry.is_forbidden = !permits_entry(context, name, entry, options);
+    own.entries.emplace(name, std::move(entry));
+  }
+  if (own.entries.size() == known) return own;
+  own.version.serial++;
+  own.version = std::max(own.version, of_backup.version);
+  return own;
 }
 
 }  // namespace cobnut

@@ -17,6 +17,12 @@ struct LedgerState {
   SettingErrors failed;           // settings that could not be applied, and are retried
 };
 
+// Members without a secret log in to each other as a user. Returns the settings that make up that
+// login. They are not shared, since a member that missed their change could not fetch it.
+std::set<SettingName> login_settings(const Options& options);
+// Whether a server that keeps its settings, and has these options, shares this one with a group.
+bool is_shared_under(const Options& options, const SettingName& name);
+
 // The facts about this server that the next state depends on.
 struct LedgerContext {
   bool is_in_group = false;
@@ -24,7 +30,10 @@ struct LedgerContext {
   Configuration adopted;                 // the config files, as the server last accepted them
   std::optional<Configuration> on_disk;  // the config files now, if they were just reread
 
+  std::set<SettingName> own_login = {};  // login_settings() of the options in force
+
   bool is_shared(const SettingName& name) const;
+  KeptSettings shared_part(const KeptSettings& kept) const;  // without this member's own login
   // Whether a command that changes this setting wins over a config file edit not yet reloaded.
   bool overrides_edit(const SettingName& name) const;
 };
@@ -66,16 +75,18 @@ LedgerStep step_for_pending(const LedgerState& before, const LedgerContext& cont
                             const Options& in_force);
 
 // -- The configuration
-// Lets edits of the config files (`configuration`) override the values saved in `kept`.
-KeptSettings after_edits(KeptSettings kept, const Configuration& configuration, bool is_in_group);
+// Lets edits of the files, the flags or standard input override the values saved in `kept`.
+KeptSettings after_edits(KeptSettings kept, const Configuration& configuration,
+                         const LedgerContext& context);
 // Returns the saved value in `entry`, or the new value if a config file edit has overridden it.
 SettingValue value_after_edits(const Configuration& configuration, const SettingName& name,
                                const KeptSetting& entry);
-// Returns a warning if a command-line flag overrides this value from settings.kept at each start.
-std::optional<std::string> flag_warning(const Configuration& configuration, const SettingName& name,
-                                        const SettingValue& value);
-// Plans which values from settings.kept (`kept`) to apply at startup. Warnings go to `notes`.
+// Plans which values from settings.kept (`kept`) to apply at startup.
 LedgerStep step_for_start(KeptSettings kept, const Configuration& configuration,
-                          const Options& options, std::vector<std::string>& notes);
+                          const Options& options);
+// Adds to `own` what it lacks of the settings that a backup holds. If `own` has entries, it is the
+// present state, and gets only the users.
+KeptSettings after_restore(KeptSettings own, const KeptSettings& of_backup,
+                           const Configuration& configuration, const Options& options);
 
 }  // namespace cobnut

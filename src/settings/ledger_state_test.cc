@@ -86,18 +86,40 @@ TEST_CASE("ledger: an edit drops the entry, but in a group only marks it until i
   const LedgerContext context = context_with({{kTimeout, "1"}});
   const KeptSettings kept = changed({}, context, {{kTimeout, "2"}});
   const Configuration edited = files_with({{kTimeout, "3"}});
-  CHECK(after_edits(kept, edited, false).entries.empty());
-  const KeptSettings marked = after_edits(kept, edited, true);
+  CHECK(after_edits(kept, edited, context).entries.empty());
+  const KeptSettings marked = after_edits(kept, edited, context_with({}, true));
   CHECK(marked.entries.at(kTimeout).is_outranked());
   CHECK(value_after_edits(edited, kTimeout, marked.entries.at(kTimeout)) == "3");
-  CHECK(after_edits(marked, context.adopted, true) == kept);
+  CHECK(after_edits(marked, context.adopted, context_with({}, true)) == kept);
+}
+
+TEST_CASE("ledger: a flag wins once it has changed, or if 0.7.0 has saved no basis for it") {
+  LedgerContext context = context_with({{kTimeout, "1"}});
+  context.adopted.places[kTimeout] = "";
+  const KeptSettings kept = changed({}, context, {{kTimeout, "2"}});
+  CHECK(after_edits(kept, context.adopted, context) == kept);
+  const KeptSettings of_release{{0, 1, 0}, {{kTimeout, {"2", 1}}}};
+  CHECK(after_edits(of_release, context.adopted, context).entries.empty());
+  CHECK(after_edits(of_release, files_with({}), context).entries.contains(kTimeout));
+  context.adopted.values[kTimeout] = context.adopted.entries[kTimeout] = "3";
+  CHECK(after_edits(kept, context.adopted, context).entries.empty());
+}
+
+TEST_CASE("ledger: a member's own login raises no version, and outlives received settings") {
+  LedgerContext context = context_with({}, true);
+  context.own_login = {kBob};
+  const KeptSettings kept = changed({{1, 0, 7}}, context, {{kBob, "on"}});
+  CHECK(kept.version.serial == 0);
+  const KeptSettings shared{{1, 1, 7}, {{kBob, {"off", 1}}}};
+  CHECK(step_for_received({kept}, context, shared, Options()).next.kept.entries == kept.entries);
+  CHECK(!permitted_values(shared, context, Options()).ok());
 }
 
 TEST_CASE("ledger: a change overrides an edit that no reload has applied") {
   LedgerContext context = context_with({{kTimeout, "1"}});
   context.on_disk = files_with({{kTimeout, "3"}});
   const KeptSettings kept = changed({}, context, {{kTimeout, "2"}});
-  CHECK(after_edits(kept, *context.on_disk, false) == kept);
+  CHECK(after_edits(kept, *context.on_disk, context) == kept);
 }
 
 TEST_CASE("ledger: received settings replace the shared ones, and wait to be applied") {

@@ -19,9 +19,9 @@ bool names_option_that(std::span<const ConfigPair> pairs, Predicate holds) {
   });
 }
 
-bool are_pairs_kept(const Server& server, std::span<const ConfigPair> pairs) {
-  return keeps_settings(server) && names_option_that(pairs, [](const Option& option) {
-           return option.runtime >= Runtime::kLocal;
+bool are_pairs_shared(const Server& server, std::span<const ConfigPair> pairs) {
+  return shares_settings(server) && names_option_that(pairs, [](const Option& option) {
+           return option.runtime == Runtime::kShared;
          });
 }
 
@@ -43,17 +43,17 @@ void warn_without_effect(const Options& before, const Options& after,
   if (!ignored.empty()) log::warning("config", "CONFIG SET without effect here: {}", ignored);
 }
 
-void set_and_keep(Context& cx, Args args, std::span<const ConfigPair> pairs) {
+void set_and_share(Context& cx, Args args, std::span<const ConfigPair> pairs) {
   const std::vector<std::pair<std::string, std::string>> owned(pairs.begin(), pairs.end());
   const auto edit = [owned, is_local = cx.session->info().local](SettingsDraft& draft) {
     return set_pairs(draft.options, std::vector<ConfigPair>(owned.begin(), owned.end()), is_local);
   };
-  keep_change(cx, args, edit,
-              [owned, &server = cx.server, before = cx.server.options.current()](Reply& reply) {
-                warn_without_effect(before, server.options.current(),
-                                    std::vector<ConfigPair>(owned.begin(), owned.end()));
-                reply.ok();
-              });
+  share_change(cx, args, edit,
+               [owned, &server = cx.server, before = cx.server.options.current()](Reply& reply) {
+                 warn_without_effect(before, server.options.current(),
+                                     std::vector<ConfigPair>(owned.begin(), owned.end()));
+                 reply.ok();
+               });
 }
 
 }  // namespace
@@ -63,11 +63,11 @@ bool needs_shards_to_set(const Server& server, std::span<const ConfigPair> pairs
   const auto needs_shards = [&](const Option& option) {
     return concerns_shards(option) || (option.name == "dir" && server.lifecycle.has_data());
   };
-  return !are_pairs_kept(server, pairs) && names_option_that(pairs, needs_shards);
+  return !are_pairs_shared(server, pairs) && names_option_that(pairs, needs_shards);
 }
 
 void set_options(Context& cx, Args args, std::span<const ConfigPair> pairs) {
-  if (are_pairs_kept(cx.server, pairs)) return set_and_keep(cx, args, pairs);
+  if (are_pairs_shared(cx.server, pairs)) return set_and_share(cx, args, pairs);
   Options before;
   std::set<SettingName> names;
   const auto edit = [&](Options& options) -> Status {
@@ -81,7 +81,8 @@ void set_options(Context& cx, Args args, std::span<const ConfigPair> pairs) {
       change_options(cx.server, {.has_shards = names_option_that(pairs, concerns_shards)}, edit);
   if (!set.ok()) return cx.reply.error(set.error());
   warn_without_effect(before, cx.server.options.current(), pairs);
-  for (const SettingName& name : names) warn_of_unshared_change(cx.server, name);
+  if (cx.server.options.current().requirepass != before.requirepass) names.insert(kDefaultUserName);
+  keep_in_force(cx, names);
   cx.reply.ok();
 }
 

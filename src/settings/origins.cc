@@ -110,7 +110,7 @@ std::vector<SettingOrigin> origins_of_settings(Server& server, const acl::User& 
     std::string origin = "runtime";
     if (entry != kept.entries.end() && !entry->second.is_outranked() &&
         (entry->second.value == value || !problems[name].empty())) {
-      origin = keeper.ledger().is_shared(name) ? "shared" : "kept";
+      origin = is_shared_under(server.options.current(), name) ? "shared" : "kept";
       value = entry->second.value;
     } else if (is_implied(server.options.current(), name)) {
       origin = "implied";
@@ -118,6 +118,8 @@ std::vector<SettingOrigin> origins_of_settings(Server& server, const acl::User& 
       origin = origin_in_configuration(configuration, name);
     }
     std::string problem = edits.contains(name) ? "an edit of the file is not applied yet" : "";
+    if (origin == "kept" && server.settings.saving.load() != SettingsState::Saving::kDone)
+      problem = "it is not saved yet";
     if (!problems[name].empty()) problem = "it is not in force: " + problems[name];
     origins.push_back({name, value_without_secrets(name, value), origin, problem});
   }

@@ -1,10 +1,10 @@
 #include "settings/requests.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "acl/node_user.h"
-#include "base/log.h"
 #include "base/quoting.h"
 #include "base/text.h"
 #include "executor/waits/reply_gate.h"
@@ -14,8 +14,9 @@ namespace cobnut {
 
 void defer_to_keeper(Context& cx, Args args, SettingsJob job) {
   if (cx.client.never_waits || cx.server.settings.keeper == nullptr) {
-    return cx.reply.error("ERR " + to_upper(cx.spec.name) +
-                          " has to wait for the disk, so it cannot be part of a transaction");
+    return cx.reply.error(
+        "ERR " + to_upper(cx.spec.name) +
+        " has to wait for the disk or the group, so it cannot be part of a transaction");
   }
   SettingsKeeper& keeper = *cx.server.settings.keeper;
   const auto deferred = std::make_shared<DeferredReply>(cx, args);
@@ -37,13 +38,22 @@ void defer_to_keeper(Context& cx, Args args, SettingsJob job) {
     const SettingsVersion before = keeper.ledger().version();
     Result<DeferredReply::Write> done = job(keeper, asker);
     const bool is_new_version = done.ok() && keeper.ledger().version() != before;
-    if (is_new_version) keeper.note_version_in_data(true);
+    if (is_new_version) keeper.note_settings_in_data(true);
     answer(std::move(done), is_new_version);
   });
   if (!posted.ok()) answer(Error{posted.error()}, false);
 }
 
-void keep_change(Context& cx, Args args, SettingsKeeper::Edit edit, DeferredReply::Write then) {
+void keep_in_force(Context& cx, const std::set<SettingName>& names) {
+  SettingsKeeper* const keeper = cx.server.settings.keeper;
+  if (keeper == nullptr || !keeper->note_change(names, cx.server.options.current())) return;
+  const bool are_options = std::ranges::all_of(
+      names, [](const SettingName& name) { return name.kind == SettingKind::kOption; });
+  cx.session->reply_needs.add_settings(are_options ? ReplyNeeds::Settings::kTried
+                                                   : ReplyNeeds::Settings::kSaved);
+}
+
+void share_change(Context& cx, Args args, SettingsKeeper::Edit edit, DeferredReply::Write then) {
   if (!then) then = [](Reply& reply) { reply.ok(); };
   defer_to_keeper(
       cx, args,
@@ -78,16 +88,6 @@ Result<std::set<SettingName>> take_loaded_users(Server& server, const acl::UserL
   return names;
 }
 
-void warn_of_unshared_change(const Server& server, const SettingName& name) {
-  if (server.cluster.group == nullptr || name.runtime() != Runtime::kShared) return;
-  // The log omits a user's name, since it may be a password that was typed in the wrong place.
-  const std::string shown = name.kind == SettingKind::kUser ? "a user" : name.shown();
-  log::warning("config",
-               "the change of {} reaches no other member, and a restart or a failover undoes it: "
-               "set keep-settings yes",
-               shown);
-}
-
 void note_files_in_force(Server& server, const Options& options, const acl::UserList& users) {
   if (server.settings.keeper == nullptr) return;
   server.settings.keeper->files().adopt_equal(values_of(options, users));
@@ -105,20 +105,20 @@ void answer_member(Context& cx, Args args) {
         "NOPERM only a member that has proved the group's secret, or the password of this member's "
         "masteruser, may send this");
   }
-  if (!keeps_settings(cx.server) || cx.server.cluster.group == nullptr)
-    return cx.reply.error("ERR it needs keep-settings yes");
+  if (!shares_settings(cx.server)) return cx.reply.error("ERR it needs keep-settings yes");
   if (args[1] == kGetSettings)
     return cx.reply.simple(
         in_quotes(cx.server.settings.keeper->ledger().kept().shared_part().text()));
   if (args[1] != kCheckSettings && args[1] != kPutSettings) return cx.reply.error(err::kSyntax);
-  const auto job = [checks = args[1] == kCheckSettings, text = std::string(args[2])](
+  const auto job = [checks = args[1] == kCheckSettings, text = std::string(args[2]),
+                    has_secret = user->login_name() == acl::kNodeUser](
                        SettingsKeeper& keeper,
                        const SettingsAsker&) -> Result<DeferredReply::Write> {
     if (checks) {
       RETURN_IF_ERROR(keeper.sharing().answer_check(text));
       return DeferredReply::Write([](Reply& reply) { reply.ok(); });
     }
-    Result<SettingsVersion> saved = keeper.sharing().answer_put(text);
+    Result<SettingsVersion> saved = keeper.sharing().answer_put(text, has_secret);
     RETURN_IF_ERROR(saved);
     return DeferredReply::Write([version = saved->text()](Reply& reply) { reply.simple(version); });
   };

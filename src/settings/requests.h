@@ -1,4 +1,4 @@
-// Commands like CONFIG SET call these functions to run on the thread that saves settings
+// Commands like CONFIG SET call these functions to reach the thread that saves and shares settings
 // (SettingsKeeper). REQUIRES: the caller runs on its client's event loop.
 #pragma once
 
@@ -9,11 +9,21 @@
 
 namespace cobnut {
 
-// Whether keep-settings is on, so that changes of settings are saved to disk. A command then hands
-// its change to the thread of SettingsKeeper, and takes no shard lock itself.
+// Whether keep-settings is on, so that changes of settings are saved to disk.
 inline bool keeps_settings(const Server& server) {
   return server.settings.keeper != nullptr && server.settings.keeper->keeps();
 }
+
+// Whether a failover group shares this server's settings. A command that changes a user, a map or a
+// shared option then takes no shard, and calls share_change(). Otherwise it makes the change itself,
+// and calls keep_in_force().
+inline bool shares_settings(const Server& server) {
+  return keeps_settings(server) && server.cluster.group != nullptr;
+}
+
+// Saves the settings that this command has put into force, if the server keeps any. The reply
+// waits for that, also that of EXEC.
+void keep_in_force(Context& cx, const std::set<SettingName>& names);
 
 // defer_to_keeper() runs `job` on the thread of SettingsKeeper, while the client waits. The job
 // returns a function that writes the reply.
@@ -21,17 +31,15 @@ using SettingsJob =
     std::function<Result<DeferredReply::Write>(SettingsKeeper&, const SettingsAsker&)>;
 void defer_to_keeper(Context& cx, Args args, SettingsJob job);
 
-// Applies a change of settings, and saves it in settings.kept. Afterwards `then` writes the reply,
-// which by default is OK. REQUIRES: keeps_settings()
-void keep_change(Context& cx, Args args, SettingsKeeper::Edit edit, DeferredReply::Write then = {});
+// Lets the keeper's thread apply a change of settings, save it, and send it to the group. Afterwards
+// `then` writes the reply, which by default is OK. REQUIRES: keeps_settings()
+void share_change(Context& cx, Args args, SettingsKeeper::Edit edit,
+                  DeferredReply::Write then = {});
 
 // Applies ACL LOAD to `draft`, given the users `loaded` from the aclfile. It merges in the file's
 // edits, and deletes the users that the file lacks. REQUIRES: keeps_settings()
 Result<std::set<SettingName>> take_loaded_users(Server& server, const acl::UserList& loaded,
                                                 SettingsDraft& draft);
-
-// Warns that, without keep-settings, this change does not reach the rest of the failover group.
-void warn_of_unshared_change(const Server& server, const SettingName& name);
 
 // Call it after a command like CONFIG REWRITE or ACL SAVE. Values in the config files or aclfile
 // that match the running `options` and `users` then no longer count as edits still to be applied.

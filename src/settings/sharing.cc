@@ -184,7 +184,7 @@ Status Sharing::change(KeptSettings next, const SettingValues& changes, uint64_t
 
 Status Sharing::check_at_members(const GroupView& view, const KeptSettings& next) {
   const KeptSettings before = ledger_.kept();
-  KeptSettings proposed = next.shared_part();
+  KeptSettings proposed = ledger_.shared_part(next);
   std::erase_if(proposed.entries, [&](const auto& named) {
     const auto known = before.entries.find(named.first);
     return known != before.entries.end() && known->second.is_same_change(named.second);
@@ -252,7 +252,7 @@ void Sharing::tick_as_master(const GroupView& view) {
   if (const Status leads = lead(); !leads.ok()) {
     const std::string obstacle = cause_in_reply(leads.error());
     if (std::exchange(logged_obstacle_, obstacle) != obstacle)
-      log::warning("config", "shared settings cannot change: {}", obstacle);
+      log::info("config", "shared settings cannot change: {}", obstacle);
     next_try_ms_ = monotonic_clock_ms() + kSharingRetryMs;
     return;
   }
@@ -292,10 +292,28 @@ Status Sharing::answer_check(Bytes text) const {
   return proposed.ok() ? ledger_.check(*proposed) : Error{"ERR " + proposed.error()};
 }
 
-Result<SettingsVersion> Sharing::answer_put(Bytes text) {
+// Asks the members for this version or a later one, and the master first.
+void Sharing::fetch(const SettingsVersion& wanted) {
+  const FailoverGroup::View view = server_.cluster.group->view();
+  std::vector<PeerView> members = reachable_members(*view);
+  std::ranges::partition(members, [&](const PeerView& member) {
+    return view->master && member.id == view->master_peer()->id;
+  });
+  for (const PeerView& member : members) {
+    Result<KeptSettings> its = get(member);
+    if (its.ok() && its->version.epoch > 0 && its->version >= wanted)
+      return static_cast<void>(ledger_.receive(*its));
+  }
+}
+
+// Applications may know the members' password. So without the secret a request only announces a
+// version. Otherwise it would get around enable-protected-configs, and the rules of that user.
+Result<SettingsVersion> Sharing::answer_put(Bytes text, bool has_proved_secret) {
   Result<KeptSettings> shared = KeptSettings::of(text);
   if (!shared.ok()) return Error{"ERR " + shared.error()};
-  if (shared->version > ledger_.version()) RETURN_IF_ERROR(ledger_.receive(*shared));
+  if (!has_proved_secret && shared->version > ledger_.version()) fetch(shared->version);
+  if (has_proved_secret && shared->version > ledger_.version())
+    RETURN_IF_ERROR(ledger_.receive(*shared));
   if (!ledger_.is_saved()) return Error{"ERR the settings cannot be saved"};
   return ledger_.version();
 }

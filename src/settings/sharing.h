@@ -16,7 +16,8 @@
 namespace cobnut {
 
 // A member of a failover group sends these requests to another member's client port, each on a new
-// connection. Both sides first prove that they know the group's secret (server_state/node_login.h).
+// connection. Both sides first prove that they know the group's secret or password
+// (server_state/node_login.h).
 //
 //   REPLCONF cobnut-settings-get ?        +"text"     the member's shared settings, in quotes
 //   REPLCONF cobnut-settings-check text   +OK         the member could apply the settings in `text`
@@ -43,7 +44,7 @@ class Sharing {
 
   // -- The requests of other members
   Status answer_check(Bytes text) const;
-  Result<SettingsVersion> answer_put(Bytes text);
+  Result<SettingsVersion> answer_put(Bytes text, bool has_proved_secret);
 
  private:
   // Identifies one period as master: the count of this server's role changes, and the election.
@@ -55,6 +56,7 @@ class Sharing {
   Status spread(const GroupView& view);
   bool put(const PeerView& member, const std::string& text);
   Result<KeptSettings> get(const PeerView& member);
+  void fetch(const SettingsVersion& wanted);
   void tick_as_master(const GroupView& view);
   void catch_up(const GroupView& view);
 

@@ -120,7 +120,7 @@ void cmd_acl_dryrun(Context& cx, Args args) {
 
 // I35. While the keys are loaded no command uses them, and a change need not wait for their shards.
 void shards_for_rights(const Server& server, Args, ShardSet& wanted) {
-  if (server.lifecycle.has_data() && !keeps_settings(server)) wanted.add_all();
+  if (server.lifecycle.has_data() && !shares_settings(server)) wanted.add_all();
 }
 
 void log_warnings_about_rules(Server& server, const acl::UserList& users) {
@@ -151,18 +151,18 @@ void cmd_acl_setuser(Context& cx, Args args) {
       log_warnings_about_rules(server, {{name, user}});
     reply.ok();
   };
-  if (keeps_settings(server)) {
-    return keep_change(cx, args, user_edit(server, {args.argv().begin() + 2, args.argv().end()}),
-                       then);
+  if (shares_settings(server)) {
+    return share_change(cx, args, user_edit(server, {args.argv().begin() + 2, args.argv().end()}),
+                        then);
   }
   const Status changed = server.users.change(*cx.session, args[2], args.argv().subspan(3));
   if (!changed.ok()) return cx.reply.error("ERR " + changed.error());
-  warn_of_unshared_change(server, setting_of_user(args[2]));
+  keep_in_force(cx, {setting_of_user(args[2])});
   then(cx.reply);
 }
 
 // A user that the master lacks is recorded too, since the file of another member may have it.
-void keep_user_deletions(Context& cx, Args args, std::vector<std::string> names) {
+void share_user_deletions(Context& cx, Args args, std::vector<std::string> names) {
   const auto deleted = std::make_shared<size_t>(0);
   const auto edit = [deleted, names = std::move(names)](SettingsDraft& draft) -> Result<UserNames> {
     UserNames settings;
@@ -173,17 +173,20 @@ void keep_user_deletions(Context& cx, Args args, std::vector<std::string> names)
     }
     return settings;
   };
-  keep_change(cx, args, edit,
-              [deleted](Reply& reply) { reply.integer(static_cast<int64_t>(*deleted)); });
+  share_change(cx, args, edit,
+               [deleted](Reply& reply) { reply.integer(static_cast<int64_t>(*deleted)); });
 }
 
 void cmd_acl_deluser(Context& cx, Args args) {
   const std::span<const Bytes> names = args.argv().subspan(2);
   if (std::ranges::find(names, acl::kDefaultUser) != names.end())
     return cx.reply.error(err::kDefaultUserStays);
-  if (keeps_settings(cx.server)) return keep_user_deletions(cx, args, {names.begin(), names.end()});
-  warn_of_unshared_change(cx.server, setting_of_user(names[0]));
+  if (shares_settings(cx.server))
+    return share_user_deletions(cx, args, {names.begin(), names.end()});
   cx.reply.integer(static_cast<int64_t>(cx.server.users.remove(*cx.session, names)));
+  UserNames settings;
+  for (const Bytes name : names) settings.insert(setting_of_user(name));
+  keep_in_force(cx, settings);
 }
 
 Result<acl::UserList> load_aclfile(Server& server, const Options& options) {
@@ -193,30 +196,43 @@ Result<acl::UserList> load_aclfile(Server& server, const Options& options) {
   return Error{"ERR " + as_one_line(users.error()) + ". No user was changed"};
 }
 
-void keep_loaded_users(Context& cx, Args args) {
+void share_loaded_users(Context& cx, Args args) {
   Server& server = cx.server;
   const auto edit = [&server](SettingsDraft& draft) -> Result<UserNames> {
     Result<acl::UserList> users = load_aclfile(server, draft.options);
     RETURN_IF_ERROR(users);
     return take_loaded_users(server, *users, draft);
   };
-  keep_change(cx, args, edit, [&server](Reply& reply) {
+  share_change(cx, args, edit, [&server](Reply& reply) {
     log_warnings_about_rules(server, server.users.all());
     note_files_in_force(server, server.options.current(), server.users.all());
     reply.ok();
   });
 }
 
+// Only the edits of the file count, so what commands have revoked stays revoked.
+void keep_loaded_users(Context& cx, const acl::UserList& loaded) {
+  Server& server = cx.server;
+  SettingsDraft draft{server.options.current(), server.users.all()};
+  Result<UserNames> names = take_loaded_users(server, loaded, draft);
+  if (!names.ok()) return cx.reply.error(names.error());
+  log_warnings_about_rules(server, draft.users);
+  server.users.replace(cx.session, draft.users);
+  keep_in_force(cx, *names);
+  note_files_in_force(server, draft.options, draft.users);
+  cx.reply.ok();
+}
+
 void cmd_acl_load(Context& cx, Args args) {
   Server& server = cx.server;
   const Options& options = server.options.current();
   if (options.aclfile.empty()) return cx.reply.error(err::kNoAclFile);
-  if (keeps_settings(server)) return keep_loaded_users(cx, args);
+  if (shares_settings(server)) return share_loaded_users(cx, args);
   Result<acl::UserList> users = load_aclfile(server, options);
   if (!users.ok()) return cx.reply.error(users.error());
+  if (keeps_settings(server)) return keep_loaded_users(cx, *users);
   log_warnings_about_rules(server, *users);
   server.users.replace(cx.session, *users);
-  warn_of_unshared_change(server, setting_of_user(acl::kDefaultUser));
   note_files_in_force(server, options, *users);
   cx.reply.ok();
 }

@@ -85,7 +85,7 @@ void cmd_map_entry(Context& cx, Args args) {
 }
 
 void shards_for_maps(const Server& server, Args, ShardSet& wanted) {
-  if (!keeps_settings(server)) wanted.add_all();
+  if (!shares_settings(server)) wanted.add_all();
 }
 
 // Edits the definition of the map `args[1]`, and puts it into force. After that `then` replies.
@@ -97,17 +97,17 @@ void change_map(Context& cx, Args args, const std::function<Status(Options&)>& e
     if (edited.ok()) edited = check_maps(options);
     return edited.ok() ? edited : Error{"ERR " + edited.error()};
   };
-  if (keeps_settings(cx.server)) {
+  if (shares_settings(cx.server)) {
     const auto edit_draft = [=](SettingsDraft& draft) -> Result<std::set<SettingName>> {
       RETURN_IF_ERROR(edit_and_check(draft.options));
       return std::set{name};
     };
-    return keep_change(cx, args, edit_draft, then);
+    return share_change(cx, args, edit_draft, then);
   }
   const ChangeScope scope{.has_shards = true, .has_process = false, .effects = cx.keys.effects()};
   const Status changed = change_options(cx.server, scope, edit_and_check);
   if (!changed.ok()) return cx.reply.error(changed.error());
-  warn_of_unshared_change(cx.server, name);
+  keep_in_force(cx, {name});
   then(cx.reply);
 }
 

@@ -49,9 +49,22 @@ ConditionState disk_has(const Server& server, const ReplyNeeds& needs) {
   return {ConditionState::Is::kPending};
 }
 
+ConditionState settings_are_kept(const Server& server, const ReplyNeeds& needs) {
+  using Saving = SettingsState::Saving;
+  const Saving saving = server.settings.saving.load();
+  if (saving == Saving::kPending) return {ConditionState::Is::kPending};
+  if (saving == Saving::kDone || needs.settings != ReplyNeeds::Settings::kSaved) return {};
+  if (saving == Saving::kOverdue) return {ConditionState::Is::kPending};
+  return {ConditionState::Is::kLost, err::kUnsavedSetting};
+}
+
 // Code that changes the state of one of these conditions calls Server::positions_moved()
 // afterwards. If both are pending, the reply counts as waiting for the disk.
 ConditionState standing_of(const Server& server, const ReplyNeeds& needs) {
+  if (needs.settings != ReplyNeeds::Settings::kNone) [[unlikely]] {
+    const ConditionState settings = settings_are_kept(server, needs);
+    if (settings.is != ConditionState::Is::kMet) return settings;
+  }
   if (!needs.positions.any() && needs.kernel == 0) return {};
   const ConditionState backups = backups_have(server, needs);
   const ConditionState disk = disk_has(server, needs);

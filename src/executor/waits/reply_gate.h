@@ -7,6 +7,7 @@
 //   the backups   The backups have the changes that the replies show (I28, I54).
 //   the disk      With appendfsync always, the disk has these changes too.
 //   the kernel    The kernel has the session's own writes, which the gate itself hands over (W10).
+//   the settings  The file settings.kept has the users, maps and options that the session changed.
 //
 // A condition can also fail permanently. It is then unknown whether the client's writes will
 // survive, so its replies are dropped and it is disconnected.
