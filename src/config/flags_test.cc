@@ -83,10 +83,9 @@ TEST_CASE("a redis.conf without a save line has Redis's save points") {
   auto line = parse({path});
   REQUIRE(line.ok());
   CHECK(line->options.save == redis);
-  CHECK(join(line->notes, "\n") == "there is no save line, so Redis's save points apply: " + redis +
-                                       "; write save \"\" to have none");
+  CHECK(line->notes.empty());
+  CHECK(parse({path, "--appendonly", "yes"})->options.save == redis);
   CHECK(parse({path, "--save", ""})->options.save == "");
-  CHECK(parse({path, "--save", ""})->notes.empty());
   CHECK(parse({path, "--save", "900", "1"})->options.save == "900 1");
 
   const TemporaryFile none("none.conf", "save \"\"\n"),
@@ -99,8 +98,7 @@ TEST_CASE("a redis.conf without a save line has Redis's save points") {
   CHECK(parse({includes_stock.path.c_str()})->options.save == redis);
 
   const TemporaryFile toml("stock.toml", "[network]\ntimeout = 3\n");
-  CHECK(parse({toml.path.c_str()})->options.save == "");
-  CHECK(parse({"--timeout", "3"})->options.save == "");
+  CHECK(parse({toml.path.c_str(), "--appendonly", "yes"})->options.save == "");
 }
 
 TEST_CASE("bad flags") {

@@ -149,9 +149,11 @@ void follow_implied(const Options& before, Options& after) {
 
 void imply_as_running(Options& file, const Options& running) {
   for (const Option* option : options_left_to_rules(file)) {
-    set_unwritten(file, *option,
-                  running.is_written(option->name) ? text_if_unwritten(running, *option)
-                                                   : option_file_text(running, *option));
+    if (!running.is_written(option->name)) {
+      set_unwritten(file, *option, option_file_text(running, *option));
+    } else if (option_is_default(running, *option)) {
+      set_unwritten(file, *option, text_if_unwritten(running, *option));
+    }
   }
 }
 

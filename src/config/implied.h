@@ -22,8 +22,8 @@ void imply_options(Options& options);
 // CONFIG SET cannot change stay as they are.
 void follow_implied(const Options& before, Options& after);
 
-// Gives `file` the implied values that it would have if it described the server with `running`. So
-// the two differ only where the file needs a line.
+// For CONFIG REWRITE: makes `file` differ from `running` only where it needs a line. An option that
+// is not written needs none, and a written default needs one if a rule says otherwise.
 void imply_as_running(Options& file, const Options& running);
 
 struct ImpliedOption {

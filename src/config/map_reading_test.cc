@@ -103,7 +103,7 @@ TEST_CASE("a wrong map in a flag is told with the flag") {
   CHECK(maps_of_flags({"--map", "\"a* ttl 1"}) == "--map: the quotes do not balance");
   CHECK(maps_of_flags({"--map", "a* ttl"}).starts_with("--map 'a*': ttl needs a value"));
   CHECK(maps_of_flags({"--map", "db:16"}).starts_with("--map 'db:16': the server has no such"));
-  CHECK(maps_of_flags({"--try-cluster", "3", "--map", "a* max-size 5%"})
+  CHECK(maps_of_flags({"--try-cluster", "3", "--maxmemory", "0", "--map", "a* max-size 5%"})
             .starts_with("--map 'a*': max-size is a share"));
 }
 
@@ -117,8 +117,11 @@ TEST_CASE("the 32nd map is refused") {
 TEST_CASE("a map that does not fit the other options is told with the line that is the cause") {
   const std::string why =
       ": map 'a*': max-size is a share of maxmemory, but the server has no maxmemory";
-  CHECK(maps_of_conf("map a* ttl 1\nmap a* max-size 5%\nmap b*\nmap a* ttl 2") == "r.conf:2" + why);
-  CHECK(maps_of_toml("[map.'a*']\nttl = 1\nmax-size = '5%'\nmax-idle = 1") == "c.toml:3" + why);
+  CHECK(maps_of_conf("map a* ttl 1\nmap a* max-size 5%\nmap b*\nmap a* ttl 2\nmaxmemory 0") ==
+        "r.conf:2" + why);
+  CHECK(
+      maps_of_toml("[map.'a*']\nttl = 1\nmax-size = '5%'\nmax-idle = 1\n[memory]\nmaxmemory = 0") ==
+      "c.toml:3" + why);
   CHECK(maps_of_conf("map a* max-size 5%\nmap a* max-size 5") == "a*(max-size 5)");
 }
 

@@ -33,7 +33,10 @@ TEST_CASE("the options of the tier need each other") {
 
 TEST_CASE("warnings about the tier") {
   const auto warnings = [](const std::string& conf) {
-    return join(tier_warnings(tier_reading("tier-dir d\ntier-size 10gb\n" + conf).options), "\n");
+    return join(
+        tier_warnings(
+            tier_reading("tier-dir d\ntier-size 10gb\nsave ''\nmaxmemory 0\n" + conf).options),
+        "\n");
   };
   CHECK(warnings("save 60 1").starts_with("each save point reads all cold values"));
   CHECK(warnings("tier-size 11gb").starts_with("repl-backlog-disk-limit is below"));

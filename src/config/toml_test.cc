@@ -236,12 +236,12 @@ TEST_CASE("the shipped files") {
   CHECK(read(conf("reference.toml")) == reference_toml());
   ConfigLoader loader;
   loader.options.port = 1;
-  loader.options.maxmemory = 1;
   loader.options.stored["hz"] = "11";
   read_toml(read(conf("reference.toml")), "reference.toml", loader);
+  CHECK(all_default(loader.options));  // every option is in it, with its default
+  CHECK(!loader.options.is_written("save"));
   loader.finish();
   REQUIRE_MESSAGE(loader.problems.empty(), loader.problem_text());
-  CHECK(all_default(loader.options));  // every option is in it, with its default
   read_toml(read(conf("cobnut.toml")), "cobnut.toml", loader);
   REQUIRE_MESSAGE(loader.problems.empty(), loader.problem_text());
 }

@@ -215,7 +215,14 @@ SettingValues ConfigFiles::pending_edits() const {
   const SettingValues now = values_of_files(loader.options_with_defaults(), loader.users);
   if (!now.contains(name_of_user(acl::kDefaultUser))) return {};
   const MutexLock lock(mutex_);
-  return changes_between(adopted_.of_files, now);
+  SettingValues edits = changes_between(adopted_.of_files, now);
+  // An option without a line follows the others by itself, and must not get one.
+  for (const Option& option : option_table()) {
+    if (!may_be_implied(option) || loader.options.is_written(option.name)) continue;
+    if (const SettingName name = name_of(option); edits.erase(name) > 0 && adopted_.entry(name))
+      edits[name] = std::nullopt;
+  }
+  return edits;
 }
 
 }  // namespace cobnut

@@ -21,7 +21,7 @@ def seed_flags(first_port: int) -> list[str]:
 
 def start_seeds(cluster: Cluster) -> list[Node]:
     first = cluster.free_port(SEEDS)
-    cluster.flags += seed_flags(first)
+    cluster.flags += [*seed_flags(first), *([] if "--backup-count" in cluster.flags else ["--backup-count", "0"])]
     return [cluster.start_node(port=first + number) for number in range(SEEDS)]
 
 
@@ -70,6 +70,18 @@ def stop(cluster: Cluster, master: Node, load: traffic.Load) -> traffic.Outage:
     master.stop()
     assert any(map(Node.is_master, heirs)), f"{master.name} has stopped without a handover"
     return learning(began, load)
+
+
+def implied_backups(cluster: Cluster) -> None:
+    """with cluster-seeds alone, the second node becomes a synchronous replica, and stays one without the seeds"""
+    port = cluster.free_port()
+    cluster.flags += ["--cluster-seeds", f"127.0.0.1:{port}"]
+    master = cluster.start_node(port=port)
+    master.order("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+    backup = cluster.start_node()
+    until("the master has a backup", lambda: backup.id in master.info("cluster").get("cluster_roster", ""))
+    master.order("CONFIG", "SET", "cluster-seeds", "")
+    assert master.ask("CONFIG", "GET", "backup-count")[1] == b"1"
 
 
 def balance(cluster: Cluster) -> str:

@@ -46,7 +46,7 @@ TEST_CASE("resp3: kinds of replies in both versions") {
   both({"LCS", "{r}a", "{r}b", "IDX"},
        "*[\"matches\", *[*[*[:4, :7], *[:5, :8]], *[*[:2, :3], *[:0, :1]]], \"len\", :6]",
        "%{\"matches\" => *[*[*[:4, :7], *[:5, :8]], *[*[:2, :3], *[:0, :1]]], \"len\" => :6}");
-  both({"CONFIG", "GET", "maxmemory"}, "*[\"maxmemory\", \"0\"]", "%{\"maxmemory\" => \"0\"}");
+  both({"CONFIG", "GET", "timeout"}, "*[\"timeout\", \"0\"]", "%{\"timeout\" => \"0\"}");
   both({"SET", "{r}a", "x", "NX"}, "nil", "nil");
   both({"OBJECT", "ENCODING", "none"}, "nil", "nil");
   CHECK(ask(two, 2, {"INFO", "server"}).starts_with("\"# Server\r\n"));

@@ -14,7 +14,7 @@ namespace cobnut::test {
 namespace {
 
 // tests/data/configurations/NAME.conf as --check-config judges it, against NAME.expected beside it.
-// The flag prevents a warning where the tests run in a container with a memory limit.
+// With the flag, the output is the same in a container with a memory limit.
 int check_file(const std::string& name) {
   const Finished run =
       run_program({"/bin/sh", "-c",

@@ -112,7 +112,7 @@ TEST_CASE("configuration: a TOML file, CONFIG REWRITE, and the same after a rest
       "cobnut.toml",
       "# mine\n[network]\ntimeout = 5  # seconds\n[memory]\nmaxmemory = \"100mb\"\n");
   {
-    ServerProcess server({file});
+    ServerProcess server({file, "--dir", directory.path});
     REQUIRE(server.ok());
     Connection client = server.connect();
     CHECK(set(client, "timeout", "6") == "OK");
@@ -123,7 +123,7 @@ TEST_CASE("configuration: a TOML file, CONFIG REWRITE, and the same after a rest
   CHECK(contains(text, "# mine\n[network]\ntimeout = 6  # seconds\n"));
   CHECK(contains(text, "[memory]\nmaxmemory = \"100mb\"\n"));
   CHECK(contains(text, "[monitoring]\nslowlog-max-len = 9\n"));
-  ServerProcess server({file});
+  ServerProcess server({file, "--dir", directory.path});
   REQUIRE(server.ok());
   Connection client = server.connect();
   CHECK(get(client, "timeout") == "6");
@@ -135,7 +135,8 @@ TEST_CASE("configuration: maps of the file and of flags, CONFIG SET, and CONFIG 
   const Directory directory;
   const std::string page = "[map.\"page:*\"]\nmax-size = \"40%\"  # a cache\n";
   const std::string file = directory.write("cobnut.toml", page + "[memory]\nmaxmemory = \"1gb\"\n");
-  ServerProcess server({file, "--map", "page:* ttl 300", "--map", "job:*", "max-idle", "60"});
+  ServerProcess server({file, "--dir", directory.path, "--map", "page:* ttl 300", "--map", "job:*",
+                        "max-idle", "60"});
   REQUIRE(server.ok());
   CHECK(eventually([&] { return contains(server.output(), "map 'page:*': it refuses writes"); }));
   Connection client = server.connect();
@@ -159,7 +160,7 @@ TEST_CASE("configuration: CONFIG REWRITE that cannot be done is an error and cha
           "ERR The server is running without a config file");
   }
   if (is_redis()) return;
-  ServerProcess server({file});
+  ServerProcess server({file, "--dir", directory.path});
   REQUIRE(server.ok());
   Connection client = server.connect();
   directory.write("redis.conf", "timeout five\n");
@@ -215,21 +216,20 @@ TEST_CASE("configuration: --check-config tells every problem and everything with
   const std::string bad = directory.write("bad.conf", "port 1x\nmaxmemoy 1\nrdma-port 1\n");
   Finished run = check_config({bad, "--foo", "1"});
   CHECK(run.status == 1);
-  CHECK(run.output ==
-        "cobnut: cannot start with this configuration:\n" + bad +
-            ":1: port 1x: must be a whole number from 0 to 65535\n" + bad +
-            ":2: unknown option maxmemoy: did you mean maxmemory?\n" + bad +
-            ":3: rdma-port 1: there is no RDMA; write rdma-port 0\n"
-            "unknown option --foo; --help all lists them\n"
-            "there is no save line, so Redis's save points apply: 3600 1 300 100 60 10000; write "
-            "save \"\" to have none\n");
+  CHECK(run.output == "cobnut: cannot start with this configuration:\n" + bad +
+                          ":1: port 1x: must be a whole number from 0 to 65535\n" + bad +
+                          ":2: unknown option maxmemoy: did you mean maxmemory?\n" + bad +
+                          ":3: rdma-port 1: there is no RDMA; write rdma-port 0\n"
+                          "unknown option --foo; --help all lists them\n");
   const std::string good =
       directory.write("good.conf", "timeout 1\naof-timestamp-enabled yes\nsave 900 1\n");
-  run = check_config({good, "--maxmemory", "75%"});  // A container would warn of none.
+  run = check_config({good, "--maxmemory", "75%"});  // as it is in a container
   CHECK(run.status == 0);
   CHECK(run.output ==
         "no effect, because the AOF has files and a pace of its own: aof-timestamp-enabled (" +
-            good + ":2)\nthe configuration is good\n");
+            good +
+            ":2)\nimplied: maxmemory-clients 10%, because there is a maxmemory\nthe configuration "
+            "is good\n");
   CHECK(check_config({directory.write("bad.toml", "[network]\nport = 'x'\n")}).status == 1);
   CHECK(check_config({directory.path + "/none.conf"}).status == 1);
 }

@@ -24,10 +24,10 @@ def serve_http(fixture: StoreFixture) -> tuple[HttpStore, str]:
 
 
 def check_config(fixture: StoreFixture, fields: str, sigchld: signal.Handlers = signal.SIG_DFL) -> tuple[int, str]:
-    done = subprocess.run([fixture.binary, "--check-config", "--maxmemory", "75%", "--map", f"{MAP} {fields}"],
+    done = subprocess.run([fixture.binary, "--check-config", "--map", f"{MAP} {fields}"],
                           cwd=fixture.folder, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
                           preexec_fn=lambda: signal.signal(signal.SIGCHLD, sigchld))
-    return done.returncode, done.stdout
+    return done.returncode, "".join(line for line in done.stdout.splitlines(True) if not line.startswith("implied: "))
 
 
 @smoke

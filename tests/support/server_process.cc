@@ -271,8 +271,10 @@ ServerProcess::Started ServerProcess::start(const Flags& flags, int threads,
   if (!has_flag(flags, "--bind")) arguments.insert(arguments.end(), {"--bind", "127.0.0.1"});
   if (names_redis(binary)) {
     arguments.insert(arguments.end(), {"--save", "", "--enable-debug-command", "yes"});
-  } else if (!has_flag(flags, "--threads")) {
-    arguments.insert(arguments.end(), {"--threads", std::to_string(threads)});
+  } else {
+    if (!has_flag(flags, "--threads"))
+      arguments.insert(arguments.end(), {"--threads", std::to_string(threads)});
+    if (!file_first) arguments.insert(arguments.end(), {"--save", ""});
   }
   arguments.insert(arguments.end(), flags.begin() + (file_first ? 1 : 0), flags.end());
   output_path_ = temporary_path(".log");

@@ -92,6 +92,7 @@ class ServerProcess {
  public:
   // Starts it and waits until it answers; ok() is false when it did not. `--port` and a loopback
   // bind are given unless the flags hold them. The first flag may be a configuration file.
+  // Without one it has only the save points of the flags, since most servers share a directory.
   explicit ServerProcess(const Flags& flags = {}, int threads = 2,
                          const std::string& binary = server_binary());
   ~ServerProcess();  // stop(), and a test failure unless it ended with status 0

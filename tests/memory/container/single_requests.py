@@ -63,7 +63,7 @@ def test_unread_replies_yield_to_keys(fixture: Fixture) -> None:
 
 def test_script_that_grows(fixture: Fixture) -> None:
     """a script gets an error before the container is full, and its memory is free for the next request"""
-    server = start_in_container(fixture, 128, ["--threads", 2, "--save", ""])
+    server = start_in_container(fixture, 128, ["--threads", 2, "--save", "", "--maxmemory", 0])
     server.ask("RPUSH", "list", *[b"v" * 1000] * 4000)
     for script in ("local t = {} for i = 1, 6000 do t[i] = string.rep('x', 100000) .. i end",
                    "local s = 'x' for i = 1, 29 do s = s .. s end"):

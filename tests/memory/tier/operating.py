@@ -22,7 +22,7 @@ def test_configuration_check(fixture: TierFixture) -> None:
     """--check-config and a start both look for a relative tier-dir in dir; the check leaves no file"""
     def run(*flags: object) -> tuple[int, str]:
         words = [fixture.binary, "--bind", HOST, "--port", fixture.free_port(), "--dir", fixture.folder,
-                 *fixture.tier_flags(), "--tier-dir", "ssd", *flags]
+                 *fixture.tier_flags(), "--tier-dir", "ssd", "--save", "", *flags]
         ended = subprocess.run(list(map(str, words)), capture_output=True, text=True, check=False, timeout=60)
         return ended.returncode, ended.stdout + ended.stderr
 
@@ -30,7 +30,8 @@ def test_configuration_check(fixture: TierFixture) -> None:
         assert status == 1 and "tier-dir" in said and "No such file or directory" in said, said
     (directory := pathlib.Path(fixture.folder, "ssd")).mkdir()
     status, said = run("--check-config")
-    notes = [line for line in said.splitlines() if not line.startswith("tier-dir is on ")]  # TMPDIR may be a tmpfs
+    ignored = ("tier-dir is on ", "implied: ")  # TMPDIR may be a tmpfs
+    notes = [line for line in said.splitlines() if not line.startswith(ignored)]
     assert (status, notes) == (0, ["the configuration is good"]), said
     status, said = run("--check-config", "--tier-size", "16384gb")
     assert status == 0 and "repl-backlog-disk-limit is below" in said, said

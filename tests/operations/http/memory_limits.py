@@ -48,7 +48,8 @@ class Container:
 
     def check(self, maxmemory: str) -> str:
         words = [*self.wrapper, self.fixture.binary, "--check-config", "--bind", "127.0.0.1", "--maxmemory", maxmemory]
-        return subprocess.run(words, cwd=self.fixture.folder, capture_output=True, text=True, check=True).stdout
+        said = subprocess.run(words, cwd=self.fixture.folder, capture_output=True, text=True, check=True).stdout
+        return "".join(line for line in said.splitlines(True) if not line.startswith("implied: "))
 
 
 @needs(MOUNTS)
@@ -69,6 +70,19 @@ def cgroup_limits(fixture: HttpFixture) -> None:
     machine = Container(fixture, {"task/server/memory.max": "max"})
     assert machine.check("0") == machine.check("75%") == GOOD
     assert "does not fit into the machine's memory" in machine.check("1000000gb")
+
+
+@needs(MOUNTS)
+@unsanitized
+def implied_maxmemory(fixture: HttpFixture) -> None:
+    """maxmemory is 75 % of a cgroup's limit of either version, and there is none without such a limit"""
+    for files, limit in (({"task/memory.max": 128 * MB}, 128 * MB),
+                         ({"memory/task/server/memory.limit_in_bytes": 256 * MB}, 256 * MB),
+                         ({"task/server/memory.max": "max"}, 0)):
+        server = fixture.launch(wrapper=Container(fixture, files).wrapper)
+        server.await_ready()
+        assert int(server.info("memory")["maxmemory"]) == limit // 100 * 75
+        assert "No maxmemory" not in server.log()
 
 
 @needs(MOUNTS)
@@ -99,4 +113,4 @@ def memory_warnings(fixture: HttpFixture) -> None:
     assert server.log().count("container's limit") == 3
 
 
-SCENARIOS = [cgroup_limits, memory_warnings]
+SCENARIOS = [cgroup_limits, implied_maxmemory, memory_warnings]

@@ -65,11 +65,12 @@ def beside_a_server(kube: Kubernetes) -> None:
     flags = ["--dir", data, "--logfile", "server.log", "--unixsocket", "socket", "--appendonly", "yes",
              "--cluster-enabled", "yes", "--tls-port", kube.port, "--tls-cert-file", "../tls.crt", "--tls-key-file",
              "../tls.key", "--tls-auth-clients", "no", "--maxmemory", "75%"]
-    assert run_server(kube, "--check-config", *flags).stdout == "the configuration is good\n"
+    report = run_server(kube, "--check-config", *flags).stdout
+    assert [line for line in report.splitlines() if not line.startswith("implied: ")] == ["the configuration is good"]
     assert not list(data.iterdir())
     server = kube.add(Server(kube.binary, flags, name="server", parent=kube.folder))
     assert server.ask("PING") == b"PONG"
-    assert run_server(kube, "--check-config", *flags, "--port", server.port).stdout == "the configuration is good\n"
+    assert run_server(kube, "--check-config", *flags, "--port", server.port).stdout == report
 
 
 def log_of_check(kube: Kubernetes, values: Values) -> tuple[bool, str]:
