@@ -254,7 +254,7 @@ void cmd_replicaof(Context& cx, Args args) {
   constexpr size_t kHostMax = 255;  // bytes, of a name in DNS
   const bool promotes = equal_ignore_case(args[1], "no") && equal_ignore_case(args[2], "one");
   const bool is_forced = promotes && args.size() == 4 && equal_ignore_case(args[3], "force");
-  if (args.size() > 3 && !is_forced) return cx.reply.error(err::kSyntax);
+  if (args.size() > 3 && !is_forced) return reply_wrong_arity(cx);
   if (cx.server.cluster.shows_slots()) return cx.reply.error(err::kReplicaofInCluster);
   Replication* const replication = cx.server.replication.replication;
   if (replication != nullptr && Bytes(replication->stats().handover) != "no-failover")
