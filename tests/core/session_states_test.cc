@@ -94,7 +94,8 @@ const StateCase kStateCases[] = {
      .end =
          [](SessionFixture& s) {
            s.other.run({"CLIENT", "UNPAUSE"});
-         }},
+         },
+     .outlives_half_close = false},
     {.what = "the client does not read",
      .sent = many_gets(),
      .prepare =

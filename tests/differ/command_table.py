@@ -122,7 +122,7 @@ def compare_keys(ours, theirs, name):
 def compare(ours, theirs, name, known):
     """The fields that differ; None where Redis has no such command."""
     mine, real = (side.call("COMMAND", "INFO", name)[0] for side in (ours, theirs))
-    if not real:
+    if not real or name in (b"replicaof", b"slaveof"):  # These also take FORCE here.
         return None
     differences = compare_info(mine, real, known)
     mine, real = (pairs_of(side.call("COMMAND", "DOCS", name)) for side in (ours, theirs))

@@ -112,6 +112,22 @@ def test_info_and_differences(group: Group) -> None:
         until("the lag has gone", lambda: peers_of(master)[second.port]["lag_bytes"] == "0")
 
 
+def test_master_says_it_is_alone(group: Group) -> None:
+    """Beside a member that only votes, a master has no spare. INFO and the probe tell when it goes on alone."""
+    watched = Watched(group, group.timeout_ms, voters=1)
+    watched.start(*watched.members)
+    master = group.await_whole()
+
+    def risk() -> tuple[object, object]:
+        probe = json.loads(request(watched.ports[master], "/health/ready").body)
+        return probe.get("risk"), master.info("replication").get("cobnut_without_backup")
+
+    until("the master has a backup", lambda: risk() == (None, "0"))
+    next(member for member in watched.members[:2] if member is not master).kill()
+    until("the master says that it is alone", lambda: risk() == ("no-backup", "1"))
+    watched.await_status(master, "ready")
+
+
 def test_probes(group: Group) -> None:
     """A member that only votes gets no reads, and one without a majority is not ready."""
     watched = Watched(group, group.timeout_ms, voters=1)

@@ -1,6 +1,6 @@
-"""Which replies wait for the replicas with `pops-wait-for-backups no`. Both replicas are paused meanwhile.
+"""Which replies wait for the replicas, by default and with `pops-wait-for-backups`.
 
-All keys have one hash tag, so they share a shard.
+Both replicas are paused meanwhile. All keys have one hash tag, so they share a shard.
 """
 import contextlib
 import re
@@ -100,6 +100,16 @@ class Queues:
         self.waiting.clear()
 
 
+def test_only_blocking_pops_leave_early(group: Group) -> None:
+    """without an option, a worker gets its job while the replicas are paused, and a one-time code waits for them"""
+    queues = Queues(group)
+    queues.write("RPUSH @list a b c; ZADD @zset 1 a 2 b; SADD @set a")
+    with queues.unacknowledged():
+        assert queues.answer("BRPOP @list 0") == "[{q}list c]"
+        assert queues.answer("BZPOPMIN @zset 0") == "[{q}zset a 1]"
+        queues.start("LPOP @list", "ZPOPMIN @zset", "SPOP @set")
+
+
 def test_pops_do_not_wait(group: Group) -> None:
     """plain pops are answered while the replicas are paused, and whatever else shows or makes a change waits"""
     queues = Queues(group, f"--{OPTION}", "no", "--map", "{q}timed* ttl 1h ttl-on write")
@@ -146,8 +156,8 @@ def test_pops_wait_for_writes(group: Group) -> None:
 
 
 def test_pops_follow_option(group: Group) -> None:
-    """pops wait by default, CONFIG SET changes that at once, and the master reports a member that differs"""
-    queues = Queues(group)
+    """CONFIG SET decides for all pops at once, and the master reports a member that differs"""
+    queues = Queues(group, "--keep-settings", "no")
     queues.write("RPUSH @list a b c d e")
     with queues.unacknowledged():
         queues.start("LPOP @list")
@@ -156,7 +166,7 @@ def test_pops_follow_option(group: Group) -> None:
     with queues.unacknowledged():
         assert queues.answer("LPOP @list") == "b"
         queues.master.order("CONFIG", "SET", OPTION, "yes")
-        queues.start("LPOP @list")
+        queues.start("LPOP @list", "BLPOP @list 0")
 
 
 def test_pops_after_failovers(group: Group) -> None:

@@ -53,7 +53,9 @@ TEST_CASE("a replica that reads slowly gets every byte, and then nothing more is
 
 TEST_CASE("a replica has the deadlines of members that its kind knows") {
   const Directory directory;  // redis-server keeps what it gets from its master in a file
-  const ServerProcess server(kDebug), same(kDebug);
+  const ServerProcess server(
+      {"--enable-debug-command", "yes", "--save", "", "--repl-field-ttl-replicas", "lossy:*"});
+  const ServerProcess same(kDebug);
   const ServerProcess other(
       {"--enable-debug-command", "yes", "--save", "", "--dir", directory.path}, 1, redis_binary());
   Connection master = server.connect(), replica = same.connect(), redis = other.connect();

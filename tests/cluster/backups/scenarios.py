@@ -93,6 +93,7 @@ def replica_dies(grid: Grid) -> str:
     seconds = time.monotonic() - killed
     until("INFO tells of the missing backup",
           lambda: (fact(master, "backups_missing"), fact(master, "roster")) == ("1", master.id))
+    assert master.info("replication")["cobnut_without_backup"] == "1"
     writers.await_writes()
     grid.revive(replica)
     grid.await_whole()
@@ -101,6 +102,19 @@ def replica_dies(grid: Grid) -> str:
     assert read(replica) == b"alone"
     writers.check()
     return f"the master answered a write {seconds:.2f} s after the kill, at a node timeout of {grid.timeout:g} s"
+
+
+def spare_is_awaited(grid: Grid) -> None:
+    """a master with two replicas goes on without one, but acknowledges nothing without both"""
+    master, _, _, first, second = grid.build(Shape(3, [0, 0], 1))
+    grid.kill(first)
+    until(f"{first.name} is dropped", lambda: first.id not in fact(master, "roster"))
+    write(master, "with one backup")
+    grid.kill(second)
+    assert reply_of(master, "SET", KEY, "alone") != b"OK"
+    assert master.info("replication")["cobnut_min_backups"] == "1"
+    grid.revive(first)
+    write(master, "with the spare")
 
 
 def strand(grid: Grid) -> tuple[Node, Node]:

@@ -31,7 +31,7 @@ from .store_rounds import StoreRounds
 CALM: list[Scenario] = [
     scenarios.config_set, scenarios.no_witnesses, scenarios.answers_anyway, scenarios.replica_dies,
     scenarios.stale_replica, scenarios.forced, scenarios.impatient, scenarios.forgotten,
-    scenarios.empty_master,
+    scenarios.empty_master, scenarios.spare_is_awaited,
     scenarios.redis_replica, scenarios.all_stop, scenarios.all_die, scenarios.all_lose_data, scenarios.waiting_read,
     scenarios.no_backups, history_test.checks,
     membership.last_copy_leaves, slot_migrations.waiting_ask,

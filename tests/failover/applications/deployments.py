@@ -48,8 +48,8 @@ class Deployment(Group):
     def create(self, flags: Sequence[object] = ()) -> Member:
         return self.place(super().create(flags))
 
-    def deploy(self, timeout_ms: int, flags: Sequence[object] = ()) -> None:
-        self.form(3, flags, password=PASSWORD, timeout_ms=timeout_ms)
+    def deploy(self, timeout_ms: int) -> None:
+        self.form(3, password=PASSWORD, timeout_ms=timeout_ms)
 
     def start_balancer(self) -> str:
         """Returns its address. If a member refuses a connection, nginx tries the next one."""
@@ -103,8 +103,7 @@ class Control(Deployment):
     routes = ["sentinel"]
     is_judged = False
 
-    def deploy(self, timeout_ms: int, flags: Sequence[object] = ()) -> None:
-        """It ignores the flags, which are Cobnut's."""
+    def deploy(self, timeout_ms: int) -> None:
         self.members = [self.adopt(Member(self.binary, name=name, parent=self.folder, port=self.free_port(4)))
                         for name in "abc"]
         self.sentinels: dict[Member, Member] = {}

@@ -34,7 +34,6 @@ RECOVERY_SECONDS = 180
 # RQ and Celery run an interrupted job again only after some timeouts of their own.
 DRAIN_SECONDS = 240
 POLL_SECONDS = 0.2
-QUEUE_FLAGS = ("--pops-wait-for-backups", "no")  # as the manual advises
 
 
 class Trial:
@@ -46,7 +45,7 @@ class Trial:
             raise SkipTest("--programs names none of its programs")
         self.group, self.options = group, options
         self.applications: list[Application] = []
-        group.deploy(timeout_ms, QUEUE_FLAGS if programs is QUEUES else ())
+        group.deploy(timeout_ms)
         routes = {route: group.open_route(route) for route in group.routes if route in options.routes}
         for (name, program), route, setting in itertools.product(programs.items(), routes, options.settings):
             if name in options.programs and (setting == "defaults" or program.has_retry_setting):

@@ -42,9 +42,9 @@ class Outcome(NamedTuple):
 
 
 class Sidekiq:
-    def __init__(self, group: Machines, pops_wait: str) -> None:
+    def __init__(self, group: Machines, *flags: str) -> None:
         self.group = group
-        members = group.prepare(flags=["--pops-wait-for-backups", pops_wait], timeout_ms=BRISK_MS)
+        members = group.prepare(flags=[*flags], timeout_ms=BRISK_MS)
         group.launch()
         group.await_safety()
         self.added, self.done = pathlib.Path(group.folder, "producer.out"), pathlib.Path(group.folder, "done")
@@ -114,8 +114,8 @@ def numbers_in(path: pathlib.Path) -> list[int]:
 @long
 @needs(SIDEKIQ)
 def sidekiq_backlog(group: Machines) -> Outcome:
-    """with pops-wait-for-backups no, partitions repeat Sidekiq's jobs instead of losing them"""
-    sidekiq = Sidekiq(group, "no")
+    """partitions repeat Sidekiq's jobs instead of losing them"""
+    sidekiq = Sidekiq(group)
     outcome = sidekiq.run(sidekiq.cut_off)
     # A reply is still dropped if the lease ends in the very turn of its pop.
     assert isinstance(group, Control) or outcome.lost <= FAULTS // 10, outcome
@@ -125,8 +125,8 @@ def sidekiq_backlog(group: Machines) -> Outcome:
 @long
 @needs(SIDEKIQ)
 def sidekiq_kills(group: Machines) -> Outcome:
-    """with pops-wait-for-backups no, a killed master loses only the jobs whose replies are on the way"""
-    sidekiq = Sidekiq(group, "no")
+    """a killed master loses only the jobs whose replies are on the way"""
+    sidekiq = Sidekiq(group)
     outcome = sidekiq.run(sidekiq.kill)
     assert isinstance(group, Control) or (outcome.lost_pops <= FAULTS * THREADS and not outcome.lost_pushes), outcome
     return outcome
@@ -136,7 +136,7 @@ def sidekiq_kills(group: Machines) -> Outcome:
 @needs(SIDEKIQ)
 def check_finds_lost_job(group: Machines) -> Outcome:
     """the check finds the jobs that the same partitions lose while pops wait for the replicas"""
-    sidekiq = Sidekiq(group, "yes")
+    sidekiq = Sidekiq(group, "--pops-wait-for-backups", "yes")
     outcome = sidekiq.run(sidekiq.cut_off)
     assert outcome.lost > FAULTS // 10, outcome
     return outcome

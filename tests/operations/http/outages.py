@@ -90,7 +90,7 @@ def diverged_replica(fixture: HttpFixture) -> Steps:
     yield Outage(replica, "warning: Commands from the master have failed*")
     master.order("DEBUG", "REPLICATE", "LPOP", "key")
     yield None
-    replica.order("REPLICAOF", "NO", "ONE")
+    replica.order("REPLICAOF", "NO", "ONE", "FORCE")
     replica.order("REPLICAOF", HOST, master.port)
     replica.await_link()
 

@@ -3,7 +3,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests.harness import Server, resp
 
-from .fixture import PeerFixture, assert_equal, assert_failures, catch_up, do, flags_of, version_of
+from .fixture import LOSSY, PeerFixture, assert_equal, assert_failures, catch_up, do, flags_of, version_of
 
 OF_V, OF_123 = "f7042be43fb80714", "404a763b3f4c8c9a"
 # Requests with their replies. Each condition holds once and fails once.
@@ -59,7 +59,7 @@ def conditions_to_peer(fixture: PeerFixture, program: str) -> None:
     """Replicas get the outcome, whether or not they have the command. So does the log."""
     if version_of(program) < (7,):
         return
-    master = fixture.start("master", flags="--appendonly yes --appendfsync always")
+    master = fixture.start("master", flags=f"--appendonly yes --appendfsync always {LOSSY}")
     own, real = fixture.start("own", master=master.port), fixture.start("real", program, master=master.port)
     catch_up(master, own, real)
     expect(master, [*DIGESTS, *HASHES, (f"{THROTTLE} 100", [0, 100, 0, -1, 360_000])])

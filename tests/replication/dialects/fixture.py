@@ -5,6 +5,8 @@ from collections.abc import Callable, Iterator
 
 from tests.harness import WAIT_SECONDS, Client, Fixture, Server, contents, programs, resp, until
 
+LOSSY = "--repl-field-ttl-replicas lossy:* --repl-xnack-replicas lossy:*"  # Replicas may lack what they do not know.
+
 
 class PeerFixture(Fixture):
     """Starts real servers, and plays scripted ones."""

@@ -13,12 +13,11 @@ from tests.harness.migrations import moves
 from tests.harness.migrations.gate import Gate
 from tests.harness.slots import tag_of
 
-from .fixture import PeerFixture, assert_failures, catch_up, do, flags_of, version_of
+from .fixture import LOSSY, PeerFixture, assert_failures, catch_up, do, flags_of, version_of
 
 TAG = tag_of(moves.SLOTS[0])
 KEYS = [f"{TAG}{name}" for name in ("p1", "p2", "copy")]
 OTHER_OPTIONS = "--stream-idmp-maxsize 1 --stream-idmp-duration 1"
-WARNING = "gets no idempotent ids of streams"
 
 
 def write(server: Server, seed: int, deletes: bool = True) -> None:
@@ -120,7 +119,6 @@ def streams_on_replicas(fixture: PeerFixture) -> None:
     catch_up(master, late)
     write(master, 2)
     assert_same_after_promotion(master, late, first)
-    assert WARNING not in master.log()
 
 
 def streams_blocked_claim(fixture: PeerFixture) -> None:
@@ -187,15 +185,14 @@ def require(fixture: PeerFixture, program: str, command: str) -> None:
 
 
 def streams_fallback(fixture: PeerFixture, program: str) -> None:
-    """A replica that may lack extended streams gets every entry and pending entry, and its master warns."""
+    """A replica that may lack extended streams gets every entry and pending entry, if it is listed."""
     if version_of(program) < (7,):
         raise SkipTest("it cannot load the snapshot")
-    master = fixture.start("master")
+    master = fixture.start("master", flags=LOSSY)
     replicas = []
     for seed in (1, 2):
         replicas.append(fixture.start(f"replica{seed}", program, master=master.port))
         catch_up(master, *replicas)
-        assert master.log().count(WARNING) == 2 * (seed - 1)
         write(master, seed, deletes=False)
         catch_up(master, *replicas)
     for replica in replicas:
@@ -214,7 +211,6 @@ def streams_to_redis_88(fixture: PeerFixture, program: str) -> None:
         write(master, seed)
     assert facts(start_from_dump(fixture, master, program)) == facts(master)
     assert_same_after_promotion(master, *replicas)
-    assert WARNING not in master.log()
 
 
 def streams_from_redis_88(fixture: PeerFixture, program: str) -> None:

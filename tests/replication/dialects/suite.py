@@ -14,8 +14,8 @@ from tests.harness import Client, Runner, Server, Suite, programs, resp, until
 from tests.harness.loads import master_load
 from tests.harness.runner import named
 
-from . import conditions, notifications, streams
-from .fixture import PeerFixture, assert_equal, assert_failures, catch_up, do, flags_of, version_of
+from . import conditions, defaults, notifications, streams
+from .fixture import LOSSY, PeerFixture, assert_equal, assert_failures, catch_up, do, flags_of, version_of
 
 LATER = 33_000_000_000_000  # Unix time in ms
 RANDOM_REQUESTS = 2000
@@ -156,7 +156,7 @@ def field_ttls_for_each_kind(fixture: PeerFixture) -> None:
     catch_up(master, middle)
 
     def check(source: Server, writer: Server) -> None:
-        do(source, "CONFIG SET repl-field-ttl-replicas 127.0.0.1:74*")
+        source.order("CONFIG", "SET", "repl-field-ttl-replicas", "127.0.0.1:74* lossy:127.0.0.1:7000")
         links = [(fixture.scripted_replica(source, *said.split()), knows) for said, knows in [
             ("version 9.0.0", True), ("capa rdb-channel-repl", True), ("listening-port 7400", True),
             ("listening-port 7000", False), ("listening-port 7401 version 8.0.1", False), ("capa cobnut", False)]]
@@ -165,17 +165,12 @@ def field_ttls_for_each_kind(fixture: PeerFixture) -> None:
         for link, knows in links:
             names = commands_until(link, b"DEL")
             assert (b"HPERSIST" in names) == knows and (b"ECHO" in names) != knows, names
-        assert "replica 127.0.0.1:7000 gets no TTLs of hash fields" in source.log()
-        assert "replica 127.0.0.1:7400 gets no TTLs" not in source.log()
 
     check(master, master)
     check(middle, master)
     do(middle, "REPLICAOF NO ONE")
     until("the promotion has closed the replicas", lambda: middle.info("replication")["connected_slaves"] == "0")
     check(middle, middle)
-    do(master, f"HSETEX h PXAT {LATER} FIELDS 1 f v")
-    fixture.scripted_replica(master, "rdb-only", "1")
-    assert "a snapshot leaves out the field TTLs of 1 hashes" in master.log()
 
 
 # -- with a real server
@@ -306,10 +301,10 @@ def field_ttls_of_real_replica(fixture: PeerFixture, program: str) -> None:
     """A real replica gets the field TTLs if it knows them, and else the rest of their transactions."""
     if version_of(program) < (7,):
         return
-    is_redis_74 = (7, 4) <= version_of(program) < (8,)
-    master = fixture.start("master", flags="--repl-field-ttl-replicas *" if is_redis_74 else "")
+    flags = "--repl-field-ttl-replicas *" if (7, 4) <= version_of(program) < (8,) else LOSSY
+    master = fixture.start("master", flags=flags)
     do(master, f"HSETEX early PXAT {LATER} FIELDS 1 f v")
-    middle = fixture.start("middle", flags="--repl-field-ttl-replicas *" if is_redis_74 else "", master=master.port)
+    middle = fixture.start("middle", flags=flags, master=master.port)
     catch_up(master, middle)
     replicas = [fixture.start(f"of-{source.name}", program, master=source.port) for source in (master, middle)]
     fixture.scripted_replica(master, "listening-port", "1", "version", "8.0.1")
@@ -328,7 +323,7 @@ ONCE = named([slot_purges, verbatim_scripts, import_of_aof, snapshot_of_redis_81
               field_ttls_for_each_kind])
 FOR_EACH_PEER = named([command_list, random_requests, scripts_of_old_master, slots_of_a_cluster, renamed_commands,
                        field_ttls_of_real_replica, moves_for_older_replica])
-ONCE |= named(conditions.ONCE + notifications.ONCE + streams.ONCE)
+ONCE |= named(conditions.ONCE + defaults.ONCE + notifications.ONCE + streams.ONCE)
 FOR_EACH_PEER |= named(conditions.FOR_EACH_PEER + notifications.FOR_EACH_PEER + streams.FOR_EACH_PEER)
 SUITE = Suite(__doc__, ONCE | FOR_EACH_PEER, options="--peers redis", seconds=10)
 

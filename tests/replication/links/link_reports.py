@@ -74,7 +74,7 @@ def test_failed_commands(fixture: LinkFixture) -> None:
         while b"errorstat_WRONGTYPE:count=%d\r" % count not in watcher.call("INFO", "errorstats"):
             pass  # a pause would give an old count time to catch up
         assert b"cobnut_master_commands_failed:%d\r" % count in watcher.call("INFO", "replication")
-    replica.order("REPLICAOF", "NO", "ONE")
+    replica.order("REPLICAOF", "NO", "ONE", "FORCE")
     assert replica.info("replication").get("cobnut_master_commands_failed") == "20"
 
 

@@ -71,6 +71,8 @@ class Round(Fixture):
                  "--proto-max-bulk-len", "1mb", "--save", chance.choice(["", "1 1"]),
                  "--appendonly", chance.choice(["yes", "no"]), "--repl-backlog-size", chance.choice(BACKLOGS)]
         flags += maps.flags() if self.has_maps and maps.are_known_to(program) else []
+        if programs.is_cobnut(program) and not all(map(programs.is_cobnut, self.pair)):
+            flags += ["--repl-field-ttl-replicas", "lossy:*", "--repl-xnack-replicas", "lossy:*"]
         if self.has_modules:
             flags += ["--bf-kind", chance.choice(["redis", "valkey"]), "--bf-initial-size", chance.choice(["2", "100"])]
             # With other shared names, the same documents would take a replica beyond the limit of a map.
