@@ -278,6 +278,7 @@ void BusState::Parts::take_body(Node& sender, LinkId link, const BusMessage& mes
     case MessageType::kMeet:
       take_role(bus, sender, message);
       take_extensions(bus, sender, message);
+      take_followed_maps(bus, sender, link, message);
       take_slots(bus, sender, link, message);
       if (message.type == MessageType::kPong && link == sender.outbound)
         take_answer(bus, sender, message);

@@ -14,7 +14,7 @@
 namespace cobnut {
 namespace {
 
-constexpr int64_t kLookTimeoutMs = 2000;
+constexpr int64_t kLookTimeoutMsMin = 2000;  // Otherwise a look waits for cluster-node-timeout.
 // The time between two looks is a tenth of the split's age, within these limits.
 constexpr int64_t kLookEveryMsMin = 5, kLookEveryMsMax = 1000;
 constexpr uint64_t kListedKeysMax = 10'000;  // Only a server with stores needs more than one name.
@@ -45,9 +45,11 @@ bool SplitSlots::note(const admin_request::SetSlot& request) {
   const auto open = std::ranges::find(view->open_slots, request.slot, &OpenSlot::slot);
   if (request.how != How::kStable || open == view->open_slots.end()) return known != splits_.end();
   const Options& options = server_.options.current();
+  const int64_t timeout_ms =
+      std::clamp<int64_t>(options.cluster_node_timeout, kLookTimeoutMsMin, INT32_MAX);
   splits_[request.slot] = {.serial = ++last_serial_,
                            .peer = view->nodes[open->node].id,
-                           .to = {.from = options.bind_source_addr, .timeout_ms = kLookTimeoutMs},
+                           .to = {.from = options.bind_source_addr, .timeout_ms = timeout_ms},
                            .login = login_at_nodes(options),
                            .began_ms = monotonic_clock_ms()};
   server_.cluster.slots.set_split(request.slot, true);

@@ -221,9 +221,18 @@ void take_extensions(BusContext& bus, Node& sender, const BusMessage& message) {
   sender.replica_set = NodeId(replica_set);
   const Bytes name = extension_text(message, ExtensionType::kNodeName);
   if (is_name_text(name)) update_text(bus, sender.name, name);
+  for (const Extension& extension : message.extensions)
+    if (extension.type == ExtensionType::kForgotten) take_ban(bus, sender, extension.data);
+}
+
+// A node announces each change on its own link, and a PONG on the other link may be older. So that
+// one counts only until the node's own link has brought the maps.
+void take_followed_maps(BusContext& bus, Node& sender, LinkId link, const BusMessage& message) {
+  if (extension_text(message, ExtensionType::kReplicaSetId).empty()) return;
+  if (link == sender.inbound) sender.maps_link = link;
+  if (link != sender.inbound && sender.inbound != 0 && sender.maps_link == sender.inbound) return;
   std::vector<FollowedMap> maps;
   for (const Extension& extension : message.extensions) {
-    if (extension.type == ExtensionType::kForgotten) take_ban(bus, sender, extension.data);
     if (extension.type == ExtensionType::kFollowedMaps) maps = read_followed_maps(extension.data);
   }
   if (std::exchange(sender.followed_maps, maps) != maps) bus.changed_view();

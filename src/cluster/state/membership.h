@@ -27,6 +27,7 @@ Node* identify_sender(BusContext& bus, LinkId link, const BusMessage& message);
 void take_gossip(BusContext& bus, const Node* sender, const BusMessage& message);
 void take_extensions(BusContext& bus, Node& sender, const BusMessage& message);
 bool sender_takes_extensions(const BusMessage& message);
+void take_followed_maps(BusContext& bus, Node& sender, LinkId link, const BusMessage& message);
 // Returns whether a master with slots follows or mirrors a map for which this node does less.
 bool lacks_followed_maps(const BusContext& bus);
 

@@ -80,6 +80,7 @@ struct Node {
   NodeId replica_set = id;
   std::string hostname, name;
   std::vector<FollowedMap> followed_maps;
+  LinkId maps_link = 0;  // the last `inbound` link that has brought them
 
   bool has(uint16_t any_of) const { return (flags & any_of) != 0; }
   void set(uint16_t flag, bool on) { flags = on ? flags | flag : flags & ~flag; }
