@@ -107,6 +107,12 @@ bool permits_entry(const LedgerContext& context, const SettingName& name, const 
          !changes_protected_field(name, of_files, entry.value);
 }
 
+// This change is never kept. After a crash, it would hide the AOF that the configuration asks for,
+// which may be the only copy of the keys.
+bool turns_aof_off(const SettingName& name, const SettingValue& value) {
+  return name == SettingName{SettingKind::kOption, "appendonly"} && value == "no";
+}
+
 void mark_untried(LedgerState& state, const SettingName& name) {
   state.failed.erase(name);
   state.untried.insert(name);
@@ -176,7 +182,8 @@ KeptSettings after_changes(const KeptSettings& before, const LedgerContext& cont
     if (name.runtime() < Runtime::kLocal) continue;
     const Configuration& files = files_for_change(context, name);
     const SettingBasis basis = basis_in(files, name);
-    if (!context.is_shared(name) && !files.implies(name) && value == value_in(files.values, name)) {
+    const bool is_of_files = !files.implies(name) && value == value_in(files.values, name);
+    if (turns_aof_off(name, value) || (!context.is_shared(name) && is_of_files)) {
       next.entries.erase(name);
       continue;
     }
