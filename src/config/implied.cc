@@ -25,14 +25,10 @@ bool rules_member_with_keys(const Options& options) {
   return options.has_failover_group() && !options.failover_vote_only;
 }
 
-bool rules_own_dump(const Options& options) {
-  return options.found.may_save_unasked() && !options.dbfilename.empty();
-}
-
 bool rules_only_copy(const Options& options) {
   return options.maxmemory_policy == "noeviction" && !options.appendonly &&
          parse_duration_ms(options.warm_restart).value_or(0) == 0 && !options.failover_vote_only &&
-         rules_own_dump(options);
+         options.found.may_save_unasked() && !options.dbfilename.empty();
 }
 
 bool rules_container(const Options&) {
@@ -68,8 +64,8 @@ constexpr ImpliedRule kImpliedRules[] = {
     {"keep-settings", [](const Options& o) { return o.appendonly; }, "yes", "the AOF is on"},
     {"keep-settings", [](const Options& o) { return o.found.has_kept_settings; }, "yes",
      "settings.kept has changes"},
-    {"save", [](const Options& o) { return o.found.has_redis_conf && rules_own_dump(o); },
-     kRedisSavePoints, "Redis has these save points if its file has no save line"},
+    {"save", [](const Options& o) { return o.found.has_redis_conf; }, kRedisSavePoints,
+     "Redis has these save points if its file has no save line"},
     {"save", rules_only_copy, kRedisSavePoints, "no key is evicted, and the AOF is off"},
     {"replica-refuses-empty-master",
      [](const Options& o) { return o.maxmemory_policy != "noeviction"; }, "no",

@@ -74,7 +74,7 @@ def restore_open_slot(cluster: Cluster) -> None:
     for master in old:
         master.order("FLUSHALL")
     histories = [archive.await_archived(master) for master in old]
-    source, target, _ = new = restore_all(cluster, "--until", moment)
+    source, target, _ = new = restore_all(cluster, "--until", moment, "--inexact")
     assert [master.text("CLUSTER", "MYSHARDID") for master in new] == shards
     target.stop()  # It must remember the open slot without the mark of a restored log.
     target.start()
@@ -97,7 +97,7 @@ def restore_amid_move(cluster: Cluster) -> None:
         gate.close_at(step)
         moves.begin(source, target)
         gate.wait()
-        masters = restore_all(cluster, "--until", archived_moment(masters))
+        masters = restore_all(cluster, "--until", archived_moment(masters), "--inexact")
         join_and_check(cluster, masters)
         until("no stray key is left", lambda: sum(map(moves.keys_in_slots, masters)) == 2 * len(moves.SLOTS))
 

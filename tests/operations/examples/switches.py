@@ -67,6 +67,7 @@ def test_upgrade_with_replicas(fixture: Fixture) -> None:
 def test_upgrade_of_a_cache(fixture: Fixture) -> None:
     """a server without persistence keeps its keys over each upgrade, and no old value returns at a later start"""
     operator, server = Operator(fixture), start_server(fixture, fixture.binary)
+    server.flags += ["--maxmemory-policy", "allkeys-lru"]
     for price in (b"10", b"12"):
         server.order("SET", "price", price)
         operator.follow(blocks_of(UPGRADING, "Before you start")[1], server)

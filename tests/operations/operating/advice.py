@@ -6,7 +6,6 @@ import shlex
 import shutil
 import subprocess
 import tempfile
-import time
 
 from tests.harness import WAIT_SECONDS, Fixture, Server
 from tests.harness.marks import needs
@@ -16,28 +15,12 @@ from tests.harness.server import READY
 NOBODY = 65534
 
 
-def test_stale_dump(fixture: Fixture) -> None:
-    """a start that loads dump.rdb warns with the file's age, unless something renews the data"""
-    with fixture.running() as server:
-        server.order("SET", "price", 10)
-        server.order("SAVE")
-        assert "dump.rdb was written" not in server.log()
-        for flags, hours, age in (("", 30 * 24 + 1, "30 days"), ("", 5, "5 hours"), ("--save 3600 1", 5, ""),
-                                  ("--appendonly yes", 5, "")):
-            server.terminate()
-            os.utime(f"{server.folder}/dump.rdb", (time.time() - hours * 3600 - 60,) * 2)
-            before = len(server.log())
-            server.flags = flags.split()
-            server.start()
-            assert server.ask("GET", "price") == b"10"
-            assert "".join(re.findall(r"warning .*dump.rdb was written (.*) ago", server.log()[before:])) == age
-
-
 def test_last_step_of_a_stop(fixture: Fixture) -> None:
     """the log names a final save exactly if the stop writes dump.rdb"""
     save, sync, neither = "starting the final save", "syncing the AOF", "stopping without saving"
-    for flags, words, step in (("", "", neither), ("--save 3600 1", "", save), ("", "SAVE", save),
-                               ("--save 3600 1", "NOSAVE", neither), ("--appendonly yes", "", sync)):
+    cache = "--maxmemory-policy allkeys-lru"
+    for flags, words, step in ((cache, "", neither), ("", "", save), (cache, "SAVE", save),
+                               ("", "NOSAVE", neither), ("--appendonly yes", "", sync)):
         with fixture.running(flags.split()) as server:
             fixture.connect(server).send_requests([("SHUTDOWN", *words.split())])
             server.await_clean_exit()

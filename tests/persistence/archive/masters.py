@@ -149,6 +149,31 @@ def test_shards(fixture: ArchiveFixture) -> None:
     assert restore(fixture.binary, fixture.url, Path(fixture.folder, "by-id"), "--shard", shard[0]).shard == shard
 
 
+def test_keys_between_shards(fixture: ArchiveFixture) -> None:
+    """no shard is restored to a point at which a slot was open, or had reached a master that did not archive it"""
+    fixture.flags += [*LOGGED, *fixture.archive_flags]
+    source, target = fixture.cluster([NO_MAPS, NO_MAPS])
+    key, last = fill(fixture.connect(source), tag_of(5), 2)
+    target.order("CLUSTER", "SETSLOT", 5, "IMPORTING", source.id)
+    source.order("CLUSTER", "SETSLOT", 5, "MIGRATING", target.id)
+    source.order("MIGRATE", HOST, target.port, key, 0, 60_000)
+    for node in source, target:
+        await_archived(node)
+    for shard in 0, 1:
+        assert "keys were moving" in fixture.refusal("--shard", shard)
+    assert "keys were moving" in fixture.try_restore("--shard", 1, "--inexact").stderr
+    assert fixture.target.ask("DBSIZE") == 1
+
+    target.order("CONFIG", "SET", "appendonly", "no")
+    source.order("MIGRATE", HOST, target.port, last, 0, 60_000)
+    for node in target, source:
+        node.order("CLUSTER", "SETSLOT", 5, "NODE", target.id)
+    until("the slot has left", lambda: "0-4,6-8191" in {shard.slots for shard in fixture.listing().shards})
+    await_archived(source)
+    for shard in 0, 1:
+        assert "--inexact" in fixture.refusal("--shard", shard)
+
+
 @long
 def test_migration_in_outage(fixture: ArchiveFixture) -> None:
     """slots that move while the archive is away get the time of their move"""

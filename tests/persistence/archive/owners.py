@@ -305,7 +305,7 @@ def test_guest_during_outage(fixture: ArchiveFixture) -> None:
     for point in (idle, busy):
         assert f"--history {history}" in fixture.refusal("--until", point.time_ms)
     for point in (before, idle, busy):
-        fixture.check(point.contents, "--until", point.time_ms, "--exact", "--history", history)
+        fixture.check(point.contents, "--until", point.time_ms, "--history", history)
 
 
 @long

@@ -83,19 +83,19 @@ def test_idle(fixture: ArchiveFixture) -> None:
 
 
 def test_exact(fixture: ArchiveFixture) -> None:
-    """--exact waits for an idle master's next sign, and fails for a time that the archive does not reach"""
+    """a restore waits for an idle master's next sign, and fails for a time that the archive does not reach"""
     node = fixture.archiving()
     fixture.archived_point(node)
     idle = fixture.point(node)
-    assert fixture.check(idle.contents, "--until", idle.time_ms, "--exact").time_ms == idle.time_ms
+    assert fixture.check(idle.contents, "--until", idle.time_ms).time_ms == idle.time_ms
     future = time_text(fixture.tick() + 7_200_000)
-    assert "future" in fixture.refusal("--until", future, "--exact")
+    assert "future" in fixture.refusal("--until", future)
     with fixture.away():
         fixture.write(node)
         missed = fixture.tick()
         node.kill()
-    assert "s earlier" in fixture.refusal("--until", missed, "--exact")
-    nearest = fixture.try_restore("--until", missed)
+    assert "s earlier" in fixture.refusal("--until", missed) and "--inexact" in fixture.refusal("--until", "now")
+    nearest = fixture.try_restore("--until", missed, "--inexact")
     assert restored_by(nearest).time_ms < missed and "s earlier" in nearest.stderr, nearest
 
 

@@ -127,7 +127,7 @@ def check_restarts_during_outage(fixture: Fixture, port: int) -> None:
     assert not Listing(command(fixture, "--list-archive", URL, *endpoint)).gaps
     for time_ms, wanted in expected.items():
         folder = tempfile.mkdtemp(dir=fixture.folder)
-        command(fixture, "--restore", URL, "--until", str(time_ms), "--exact", "--dir", folder, *endpoint)
+        command(fixture, "--restore", URL, "--until", str(time_ms), "--dir", folder, *endpoint)
         with fixture.running(["--appendonly", "yes", "--dir", folder]) as restored:
             assert contents(restored) == wanted
 

@@ -77,7 +77,9 @@ class Round(Fixture):
             flags += ["--bf-kind", chance.choice(["redis", "valkey"]), "--bf-initial-size", chance.choice(["2", "100"])]
             # With other shared names, the same documents would take a replica beyond the limit of a map.
             flags += ["--json-shared-names", "no" if self.has_maps else "yes"]
-        return flags + (["--threads", str(chance.randint(1, 3))] if programs.is_cobnut(program) else [])
+        if programs.is_cobnut(program):  # A master may come back empty, and its replicas are to follow it.
+            flags += ["--threads", str(chance.randint(1, 3)), "--replica-refuses-empty-master", "no"]
+        return flags
 
     def peers_with_maps(self) -> list[Peer]:
         return [peer for peer in self.peers if "--map" in peer.flags]
