@@ -14,6 +14,12 @@ from .machines import Machine, Machines
 
 
 class ControlMachine(Machine):
+    has_three_lines = False
+
+    def start(self) -> None:
+        self.set_flag("bind", self.host)
+        super().start()
+
     def ports(self, kind: str) -> Sequence[int]:
         """The Sentinels' links take the place of the bus."""
         return [self.sentinel_port] if kind == BUS else [self.port]
@@ -38,7 +44,6 @@ class Control(Machines):
         settings = {"monitor": f"{leader} {QUORUM}", "auth-pass": self.password,
                     "down-after-milliseconds": self.timeout_ms, "failover-timeout": FAILOVER_TIMEOUT_MS}
         for member in self.members:
-            del member.flags[:2]  # This is failover-peers.
             member.file = write_file(self, f"{member.name}.conf", "\n".join([
                 f"requirepass {self.password}", f"masterauth {self.password}", "appendonly yes",
                 "repl-diskless-sync-delay 0", f"replica-announce-ip {self.listed_host(member)}",

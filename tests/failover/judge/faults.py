@@ -199,6 +199,18 @@ def use_hanging_disks(group: Machines) -> None:
     sync_always(group)
 
 
+def name_master_port(group: Machines) -> None:
+    """A group minds only a master-port that an option names."""
+    group.use_option("master-port", group.members[0].master_port)
+
+
+def listen_everywhere(group: Machines) -> None:
+    """A member that starts finds its own address by DNS, unless bind says where to listen."""
+    group.use_names()
+    if group.members[0].is_cobnut:
+        group.use_option("bind", "*")
+
+
 def give_way_when_busy(group: Machines) -> None:
     if group.members[0].is_cobnut:
         group.use_option("failover-on-busy", f"{group.timeout_ms}ms")
@@ -217,7 +229,8 @@ FAULTS = {
     "loss-both": Fault("loses 45 % of the packets from and to the others", Victim.lose_packets_both_ways),
     "port": Fault("has its `port` blocked", Victim.block_port),
     "bus": Fault("has its bus port or Sentinel's port blocked", Victim.block_bus),
-    "master-port": Fault("has its `master-port` blocked", Victim.block_master_port, has_control=False),
+    "master-port": Fault("has its `master-port` blocked", Victim.block_master_port, name_master_port,
+                         has_control=False),
     "dial": Fault("cannot connect to the others", Victim.block_dialing),
     "dial-new": Fault("cannot open new connections", Victim.block_new_connections),
     "full-disk": Fault("has a full disk", Victim.fill_disk, Machines.use_small_disks),
@@ -227,8 +240,8 @@ FAULTS = {
                        shows_late=True),
     "hung-aof": Fault("has an AOF that hangs, with `appendfsync everysec`", Victim.hang_aof, Machines.use_faulty_disks,
                       shows_late=True, has_control=False),
-    "no-dns": Fault("restarts while DNS fails", Victim.restart_without_dns, Machines.use_names),
-    "late-dns": Fault("restarts at an address that DNS does not have", Victim.restart_elsewhere, Machines.use_names),
+    "no-dns": Fault("restarts while DNS fails", Victim.restart_without_dns, listen_everywhere),
+    "late-dns": Fault("restarts at an address that DNS does not have", Victim.restart_elsewhere, listen_everywhere),
     "empty": Fault("restarts with an empty directory", Victim.restart_empty),
     "old-term": Fault("restarts with a directory of an older term", Victim.restart_from_copy,
                       prepare=Victim.copy_in_older_term, has_control=False),

@@ -1,11 +1,14 @@
-"""A group in network namespaces whose members can also have names, TLS, and disks that fail."""
+"""A group in network namespaces whose members can also have names, TLS, and disks that fail.
+
+It starts from the three lines of the manual. Further options only open the ports by which the judge asks.
+"""
 from __future__ import annotations
 
 import contextlib
 import http.client
 import os
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from tests.harness.certificates import Authority
 from tests.harness.failover_group import GLANCE_SECONDS, Member
@@ -24,15 +27,13 @@ SMALL_DISK_BYTES, MIN_FREE_BYTES = 192 << 20, 8 << 20
 
 
 class Machine(Host):
+    has_three_lines = True
+
     def __str__(self) -> str:
         return self.name
 
     def has_address(self, address: str) -> bool:
         return address.rpartition(":")[0] in (self.host, name_of(self))
-
-    def start(self) -> None:
-        self.set_flag("bind", self.host)
-        super().start()
 
 
 class Machines(Hosts):
@@ -43,10 +44,21 @@ class Machines(Hosts):
 
     def __init__(self, binary: str, folder: str) -> None:
         super().__init__(binary, folder, TIMEOUT_MS)
+        self.flags = ["--threads", 2, "--sentinel-requirepass", self.password]
         self.dns = NameServer()
         self.has_names = self.has_tls = False
         self.disks: dict[Member, Disk] = {}
         self.small_disks: dict[Member, SmallDisk] = {}
+
+    def create(self, flags: Sequence[object] = ()) -> Member:
+        member = super().create()
+        member.flags = [str(word) for word in (
+            "--cluster-node-timeout", self.timeout_ms, "--sentinel-port", member.sentinel_port, *self.flags, *flags)]
+        return member
+
+    def list_peers(self, members: Iterable[Member]) -> None:
+        """`launch` writes the list."""
+        self.members = list(members)
 
     def use_names(self) -> None:
         self.endings.enter_context(self.dns.running(self.folder, self.hub))
@@ -57,8 +69,7 @@ class Machines(Hosts):
         """The members use it among themselves. The test's clients stay plain."""
         flags = Authority(os.path.join(self.folder, "authority")).server_flags()
         for member in self.members:
-            member.flags += [*flags, "--tls-port", str(TLS_PORT), "--tls-cluster", "yes", "--tls-replication", "yes",
-                             "--failover-plain-clients", "yes"]
+            member.flags += [*flags, "--tls-port", str(TLS_PORT), "--failover-plain-clients", "yes"]
         self.has_tls = True
 
     def use_faulty_disks(self) -> None:
@@ -86,9 +97,8 @@ class Machines(Hosts):
         return member
 
     def launch(self) -> None:
-        peers = " ".join(f"{self.listed_host(member)}:{TLS_PORT if self.has_tls else member.port}@{member.bus_port}"
-                         for member in self.members)
-        self.use_option("failover-peers", peers)
+        port = f"{TLS_PORT}@{self.members[0].bus_port}" if self.has_tls else self.members[0].port
+        self.write_three_lines(f"{self.listed_host(member)}:{port}" for member in self.members)
         self.use_option("http-port", HTTP_PORT)
         self.use_option("http-bind", "0.0.0.0")  # Only the hub reaches a member's namespace.
         if self.small_disks:

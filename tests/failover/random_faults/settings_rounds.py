@@ -5,6 +5,7 @@ import collections
 import contextlib
 import hashlib
 import itertools
+import pathlib
 import random
 import threading
 from collections.abc import Callable
@@ -13,10 +14,10 @@ from concurrent.futures import ThreadPoolExecutor
 from tests.harness import Client, resp, until, within
 from tests.harness.backups import network
 from tests.harness.backups.grid import DISKS
-from tests.harness.failover_group import Member
+from tests.harness.failover_group import CLUSTER_SECRET, Member
 from tests.harness.requests import fields_of
 
-from ..shared_settings import await_equal, give_file
+from ..shared_settings import await_equal
 from .hosts import DROPPED, Hosts
 from .rounds import Plan
 
@@ -25,6 +26,15 @@ FILE = "".join([*(f"user {name} on >1\n" for name in USERS), *(f'map "{name}" ma
                 *(f"{name} 1\n" for name in OPTIONS)])
 CLIENT_SECONDS = 3.0
 PAUSE_SECONDS = 0.005
+
+
+def give_file(member: Member, text: str) -> None:
+    """With the flags failover-peers and requirepass, the member then has the three lines of the manual."""
+    secret = pathlib.Path(f"{member.folder}.secret")
+    secret.touch(0o600)
+    secret.write_text(CLUSTER_SECRET, encoding="ascii")
+    member.file = f"{member.folder}.conf"
+    pathlib.Path(member.file).write_text(f"cluster-secret-file {secret}\n{text}", encoding="utf-8")
 
 
 def request_for(name: str, value: int) -> list[object]:

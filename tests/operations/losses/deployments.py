@@ -201,8 +201,7 @@ class Members(Logged):
 
 class Shards(Logged):
     size, replicas = 6, 1
-    WHOLE = {"cluster_copy_whole": "1", "cluster_serving": "1", "cluster_backups_missing": "0",
-             "cluster_roster_settled": "1"}
+    WHOLE = {"cluster_copy_whole": "1", "cluster_serving": "1", "cluster_backups_missing": "0"}
 
     def seeds_line(self) -> str:
         return f"cluster-seeds {' '.join(node.address for node in self.servers)}"
@@ -216,11 +215,9 @@ class Shards(Logged):
 
     def is_whole(self) -> bool:
         """The slots must have been shared out too, so that none moves during a failure."""
-        for node in self.servers:
-            info = self.info(node, "cluster")
-            if any(info.get(field) != value for field, value in self.WHOLE.items()):
-                return False
-        return self.is_balanced()
+        infos = [self.info(node, "cluster") for node in self.servers]
+        return (all(self.WHOLE.items() <= info.items() for info in infos) and
+                sum(info["cluster_roster_settled"] == "1" for info in infos) == 3 and self.is_balanced())
 
     def is_balanced(self) -> bool:
         replies = self.send(self.servers[0], ("CLUSTER", "SHARDS"))
