@@ -19,6 +19,7 @@ def id_of(member: Member) -> str:
 
 
 def form(group: Group) -> Member:
+    group.share_no_settings()
     group.form(flags=LONG_WAITS, timeout_ms=PATIENT_MS)
     group.order("SET", "key", "value")
     await_redundancy(group)

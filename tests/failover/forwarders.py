@@ -38,6 +38,7 @@ def start_workers(group: Group, member: Member, queue: str) -> list[Client]:
 
 def test_frozen_forwarder(group: Group) -> None:
     """the master closes the blocked clients of a frozen member, so that they swallow no job"""
+    group.share_no_settings()
     group.form(timeout_ms=PATIENT_MS)
     master, frozen = group.master(), group.replicas()[0]
     master.configure("cluster-node-timeout", BRISK_MS)  # The others stay patient, and elect nobody.

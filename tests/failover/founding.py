@@ -59,6 +59,7 @@ def with_takeover(old: Group) -> None:
 
 def old_master(group: Group, history: Callable[[Group], None]) -> Member:
     """Returns the master of a group that has this history. Its keys have the value `old`."""
+    group.share_no_settings()
     group.form(flags=FLAGS, timeout_ms=PATIENT_MS)
     history(group)
     fill(master := group.await_whole(), "old")
@@ -167,6 +168,7 @@ def test_from_log_of_group(group: Group) -> None:
 @long
 def test_from_shard_with_failovers(group: Group) -> None:
     """the same if the source is the shard of a cluster"""
+    group.share_no_settings()
     cluster = new_cluster(group, "cluster")
     first, second = cluster.form_groups([range(SLOTS)], [0])
     for master, replica in (first, second), (second, first):

@@ -201,6 +201,7 @@ def test_takeover(group: Group) -> None:
 
 def test_no_takeover_by_wrong_password(group: Group) -> None:
     """a member that cannot log in at the others names its password, and refuses FAILOVER TAKEOVER"""
+    group.share_no_settings()
     group.form(password="secret", timeout_ms=PATIENT_MS)
     lonely = group.replicas()[0]
     lonely.set_flag("masterauth", "outdated")

@@ -50,6 +50,7 @@ def publish(dns: NameServer, members: Sequence[Member]) -> None:
 
 
 def prepare(group: Group, flags: Sequence[object] = ()) -> NameServer:
+    group.share_no_settings()
     dns = group.endings.enter_context(NameServer().running(group.folder))
     group.member_type = NamedMember
     publish(dns, group.prepare(flags=[*LONG_WAITS, *flags], password="secret", timeout_ms=PATIENT_MS))

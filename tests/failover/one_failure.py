@@ -170,6 +170,7 @@ def test_endless_script_gives_way(group: Group) -> None:
 
 def test_no_fit_successor(group: Group) -> None:
     """a master that refuses writes stays while no replica is fit, or failover-on-fault is off"""
+    group.share_no_settings()
     master, disk = form_with_small_disk(group, "--failover-on-fault", "no")
     make_master(group, master)
     replica = group.replicas()[0]
@@ -222,6 +223,7 @@ def test_failed_disk_is_found(group: Group) -> None:
 
 def test_reports_after_failed_save(group: Group) -> None:
     """the others hear of a member again as soon as it can save, and not only after half a node timeout"""
+    group.share_no_settings()
     disks = form_with_disks(group, PATIENT_MS)
     master, replica = await_spare(group), group.replicas()[0]
     with disks[replica].switch.at(SYNCS_FAIL):
@@ -243,6 +245,7 @@ def test_lost_directory_is_found(group: Group) -> None:
 
 def test_no_successor_is_a_risk(group: Group) -> None:
     """a group cannot lose its master if no replica may lead, nor a replica that each write needs"""
+    group.share_no_settings()
     group.form(timeout_ms=PATIENT_MS)
     master = await_spare(group)
     for replica in group.replicas():

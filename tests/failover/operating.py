@@ -74,6 +74,7 @@ def test_info_without_group(group: Group) -> None:
 @sanitized
 def test_info_and_differences(group: Group) -> None:
     """INFO, the metrics and the console show the members, their lag, and the settings in which they differ."""
+    group.share_no_settings()
     watched = Watched(group, PATIENT_MS)
     watched.start(watched.members[0])
     watched.await_status(watched.members[0], "joining")

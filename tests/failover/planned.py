@@ -259,6 +259,7 @@ def test_former_role_closes(group: Group) -> None:
 
 def test_aborted_stop(group: Group) -> None:
     """a replica's master-port refuses new clients during a stop, and takes them again if the stop is aborted"""
+    group.share_no_settings()
     group.form(timeout_ms=PATIENT_MS)
     replica = group.replicas()[0]
 

@@ -77,6 +77,7 @@ def test_forced_takeover(group: Group) -> None:
 
 def test_takeover_after_the_refusers_die(group: Group) -> None:
     """a refusal ends with the peer that has sent it, and the advice then says what a takeover loses"""
+    group.share_no_settings()
     group.form(password=PASSWORD, timeout_ms=PATIENT_MS)
     odd = group.replicas()[0]
     restart_with_other_password(odd)

@@ -120,6 +120,7 @@ def port_named_by(member: Member) -> int:
 @sanitized
 def test_sentinel_events(group: Group) -> None:
     """subscribers hear of a dead master and of its successor, and a member without a majority recommends none"""
+    group.share_no_settings()
     members = group.form(timeout_ms=PATIENT_MS)
     dead, (member, other) = group.master(), group.replicas()
     subscriber, client = sentinel_of(group, member), sentinel_of(group, member)
@@ -151,8 +152,8 @@ def test_sentinel_passwords(group: Group) -> None:
     early = sentinel_of(group, members[0])
     assert named_port(early) == group.master().port
     early.expect(f"SENTINEL FAILOVER {MASTER_NAME}", "NOPERM *FAILOVER to the member's own port*")
+    group.order("CONFIG", "SET", "sentinel-requirepass", "other")
     for member in members:
-        member.order("CONFIG", "SET", "sentinel-requirepass", "other")
         sentinel_of(group, member).expect("SENTINEL MASTERS", "NOAUTH *")
     early.expect(f"SENTINEL FAILOVER {MASTER_NAME}", "NOAUTH *")
     early.expect("AUTH secret", "WRONGPASS *")

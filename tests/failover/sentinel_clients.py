@@ -90,6 +90,7 @@ def test_outsider_turns_away(group: Group) -> None:
 
 def test_cut_off_turns_away(group: Group) -> None:
     """so does a member without a majority, until it knows a master again"""
+    group.share_no_settings()
     survivor, *others = group.form(timeout_ms=PATIENT_MS)
     for member in others:
         member.kill()
@@ -105,8 +106,8 @@ def test_cut_off_turns_away(group: Group) -> None:
 def test_sentinel_users(group: Group) -> None:
     """the member's own users may ask sentinel-port, but may not order a failover, even with the port's password"""
     member = group.form(flags=["--sentinel-requirepass", "word"], password="secret", timeout_ms=PATIENT_MS)[0]
-    member.order("ACL", "SETUSER", "shop", "on", ">word", "~*", "&*", "+@all")
-    member.order("ACL", "SETUSER", "reader", "on", ">other", "+get")
+    group.order("ACL", "SETUSER", "shop", "on", ">word", "~*", "&*", "+@all")
+    group.order("ACL", "SETUSER", "reader", "on", ">other", "+get")
     for login in ("AUTH", "shop", "word"), ("HELLO", "2", "AUTH", "reader", "other"):
         client = sentinel_of(group, member)
         assert not resp.is_error(client.call(*login))
@@ -114,7 +115,7 @@ def test_sentinel_users(group: Group) -> None:
         client.expect(f"SENTINEL FAILOVER {MASTER_NAME}", "NOPERM *")
         assert client.call("SUBSCRIBE", "+switch-master")[0] == b"subscribe"
 
-    member.order("ACL", "SETUSER", "reader", "off")
+    group.order("ACL", "SETUSER", "reader", "off")
     stranger = sentinel_of(group, member)
     for words in "shop other", "reader other", "nobody word":
         stranger.expect(f"AUTH {words}", "WRONGPASS *")

@@ -1,4 +1,4 @@
-"""keep-settings in a group, by the steps of docs/operating/settings.md."""
+"""Shared settings in a group, by the steps of docs/operating/settings.md."""
 from __future__ import annotations
 
 import contextlib
@@ -29,10 +29,10 @@ QUESTIONS = lines("ACL LIST; MAP.LIST; CONFIG GET timeout notify-keyspace-events
 
 
 def give_file(member: Member, text: str) -> None:
-    """The member keeps its settings from its next start."""
+    """The member has this file and the secret from its next start."""
     member.file = f"{member.folder}.conf"
     pathlib.Path(member.file).write_text(
-        f'save ""\nkeep-settings yes\ncluster-secret-file {save_secrets(member, SECRET)}\n{text}', encoding="utf-8")
+        f'save ""\ncluster-secret-file {save_secrets(member, SECRET)}\n{text}', encoding="utf-8")
 
 
 def form(group: Group, text: str = FILE, flags: Sequence[object] = (), password: str = "",
@@ -311,17 +311,14 @@ def test_rotation_by_the_manual(group: Group) -> None:
 
 
 def test_settings_need_all_members(group: Group) -> None:
-    """shared changes are refused until each member has the option, and one without it warns"""
-    master, replica, plain = group.prepare(timeout_ms=PATIENT_MS)
-    give_file(master, FILE)
-    give_file(replica, FILE)
+    """shared changes are refused while one member has keep-settings no"""
+    master, _, plain = group.prepare(timeout_ms=PATIENT_MS)
     for member in group.members:
+        give_file(member, FILE + "keep-settings no\n" * (member is plain))
         member.start()
     make_master(group, master)
     assert plain.address in reply_of(master, "ACL", "DELUSER", "gone")
     assert admits(master, "gone", "pw")
-    plain.order("CONFIG", "SET", "timeout", 5)
-    plain.await_log("set keep-settings yes")
     give_file(plain, FILE)
     plain.restart()
     await_equal(group)
@@ -329,14 +326,15 @@ def test_settings_need_all_members(group: Group) -> None:
 
 
 def test_upgrade_to_shared_settings(group: Group) -> None:
-    """members of --old-binary get the option with their upgrade, and share changes after the last one"""
+    """members of --old-binary refuse changes from their first upgrade on, and share them after the last one"""
     if not group.old_binary:
         raise SkipTest("it needs --old-binary")
     for member in group.prepare(timeout_ms=PATIENT_MS):
         member.program = os.path.abspath(group.old_binary)
         member.start()
     for member in group.members:
-        give_file(member, FILE)
+        member.file = f"{member.folder}.conf"
+        pathlib.Path(member.file).write_text(FILE, encoding="utf-8")  # without the secret
         upgrade(group, member)
         make_master(group, member)
         if member is not group.members[-1]:

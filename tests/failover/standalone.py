@@ -230,8 +230,8 @@ def test_options_at_run_time(group: Group) -> None:
         path = os.path.join(group.folder, name)
         with open(path, "w", encoding="ascii") as file:
             file.write(text.format(" ".join(f"127.0.0.1:{port}@{port + 1}" for port in ports)))
-        member = group.adopt(Server(group.binary, ["--cluster-port", ports[0] + 1], name=group.next_name(),
-                                    parent=group.folder, port=ports[0], file=path))
+        member = group.adopt(Server(group.binary, ["--cluster-port", ports[0] + 1, "--keep-settings", "no"],
+                                    name=group.next_name(), parent=group.folder, port=ports[0], file=path))
         with member, member.connect() as client:
             client.expect("CONFIG GET cluster-node-timeout", "[* 3000]")
             client.expect("CONFIG SET failover-peers", "ERR *only at a restart", "")

@@ -59,7 +59,6 @@ def test_plain_clients(group: Group) -> None:
     for member in group.members:
         for port in member.master_port, member.sentinel_port:
             assert b"PONG" not in answer_to(port, b"PING\r\n")
-    for member in group.members:
-        member.order("CONFIG", "SET", "failover-plain-clients", "yes")
+    master.order("CONFIG", "SET", "failover-plain-clients", "yes")
     check_served(group, master.port, None)
     check_served(group, tls_ports[master], tls)

@@ -105,6 +105,7 @@ def kill_as_master(group: Group, member: Member, check_writes: Callable[[], None
 
 def test_upgrade(group: Group) -> None:
     """members of --old-binary are upgraded in turn, old and new masters are killed in between, and no write is lost"""
+    group.share_no_settings()
     if not group.old_binary:
         raise SkipTest("it needs --old-binary")
     first, second, last = group.prepare(flags=LONG_WAITS, timeout_ms=PATIENT_MS)

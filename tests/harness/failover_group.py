@@ -202,6 +202,10 @@ class Group(Fixture):
 
     # -- members
 
+    def share_no_settings(self) -> None:
+        """Call it first. A scenario can then change any setting at one member, also while there is no master."""
+        self.flags += ["--keep-settings", "no"]
+
     def form(self, count: int = 3, flags: Sequence[object] = (),
              own_flags: Mapping[int, Sequence[object]] | None = None, *, password: str = "",
              timeout_ms: int = 0) -> list[Member]:

@@ -109,6 +109,7 @@ class Shop:
     def form_group(self, timeout_ms: int = PATIENT_MS) -> Group:
         group = Group(self.fixture.binary, self.fixture.folder)
         group.servers, group.endings = self.fixture.servers, self.fixture.endings
+        group.share_no_settings()  # A successor must not have the write-delay of `delay`.
         for member in group.prepare(3, flags_of(self.maps), timeout_ms=timeout_ms):
             member.start()
         self.await_health(group.await_whole())

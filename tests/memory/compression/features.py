@@ -60,7 +60,8 @@ def test_compaction(fixture: Fixture) -> None:
     compact()
     before = digest(server)
     server.terminate()
-    server.start()  # without compression
+    server.flags += ["--compression", "no"]
+    server.start()
     assert digest(server) == before
     check_values(server, values | records(1000, shape=1))
 

@@ -62,7 +62,8 @@ def test_full_sync(fixture: Fixture) -> None:
 
 def test_full_map(fixture: Fixture) -> None:
     """max-size counts compressed bytes, a full map comes back whole, and unpacking keeps to its limit"""
-    server = start(fixture, *LOGGED, "--map", "key:* compression yes max-size 512kb eviction lru")
+    server = start(fixture, *LOGGED, "--keep-settings", "no",
+                   "--map", "key:* compression yes max-size 512kb eviction lru")
     write(server, records(200))
     await_compressed(server, 200)
     write(server, records(4000))

@@ -56,7 +56,7 @@ def replica(fixture: Fixture) -> None:
 
 def restart(fixture: Fixture) -> None:
     """no evicted key returns from the log"""
-    with fixture.running([*CACHE, "--maxmemory", 0, "--appendonly", "yes"]) as server:
+    with fixture.running([*CACHE, "--maxmemory", 0, "--appendonly", "yes", "--keep-settings", "no"]) as server:
         server.order("CONFIG", "SET", "maxmemory", "4mb")  # the next start has no limit, and so evicts nothing
         overfill(fixture, server)
         kept = keys_of(server)

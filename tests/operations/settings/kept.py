@@ -7,7 +7,6 @@ from tests.harness.fixtures.databases import SqliteTable
 from tests.harness.marks import smoke
 from tests.harness.requests import fields_of, lines, run, script
 from tests.harness.server import READY
-from tests.harness.small_disk import SmallDisk
 
 from .fixture import KEEPS, UNSAVED, Configured, Settings
 
@@ -31,8 +30,8 @@ def test_changes_outlive_kill(fixture: Settings) -> None:
     assert stat.S_IMODE(server.path("settings.kept").stat().st_mode) == 0o600
 
 
-def test_nothing_is_kept_by_default(fixture: Settings) -> None:
-    """without the option no file is written, and a transaction may change settings"""
+def test_nothing_is_kept_without_aof(fixture: Settings) -> None:
+    """without the AOF and the option no file is written, and a transaction may change settings"""
     server = fixture.serve(FILE.replace(KEEPS, UNSAVED))
     run(fixture.connect(server), [["MULTI"], *CHANGES[:2], ["EXEC"], *CHANGES[2:]])
     assert server.origins()["timeout"] == "runtime"
@@ -85,15 +84,6 @@ def test_requirepass_beside_a_line_for_default(fixture: Settings) -> None:
     server.start()
     server.await_listening()
     assert server.admits("default", "new") and not server.admits("default", "old")
-
-
-def test_flag_outranks_kept_setting(fixture: Settings) -> None:
-    """a change that a flag will undo gives a warning, and some options are never kept"""
-    server = fixture.serve(KEEPS, ["--timeout", 100])
-    fixture.connect(server).ok("CONFIG SET timeout 200", "CONFIG SET import-mode yes")
-    server.await_log("a flag or standard input sets timeout")
-    server.restart()
-    assert (server.option("timeout"), server.option("import-mode")) == ("100", "no")
 
 
 def test_forget_and_export(fixture: Settings) -> None:
@@ -156,22 +146,6 @@ def test_damaged_file_stops_start(fixture: Settings) -> None:
     assert server.path("settings.kept.old").exists()
 
 
-def test_unsaved_change_fails(fixture: Settings) -> None:
-    """on a full disk a change fails and is not applied, and works once there is room"""
-    server = fixture.create(FILE)
-    with SmallDisk(server.folder).mounted(4 << 20) as disk:
-        server.restart()
-        client = fixture.connect(server)
-        before = client.call_all(QUESTIONS)
-        disk.fill()
-        for change in CHANGES[:4]:
-            client.expect("", "ERR cannot save *No space left*", *change)
-        assert client.call_all(QUESTIONS) == before
-        disk.filler.unlink()
-        run(client, CHANGES)
-        server.stop()
-
-
 def test_lost_settings_are_reported(fixture: Settings) -> None:
     """a start warns if it has the data but not their settings, or if it ignores the file"""
     server = fixture.serve(FILE + "save 3600 1\n")
@@ -187,12 +161,10 @@ def test_lost_settings_are_reported(fixture: Settings) -> None:
 
 
 def test_kept_change_in_pipeline(fixture: Settings) -> None:
-    """the next command of a pipeline sees the change; in a transaction it fails; a user may delete itself"""
+    """the next command of a pipeline sees the change, and a user may delete itself"""
     server = fixture.serve(KEEPS + "user admin on >pw ~* +@all\n")
     client = fixture.connect(server)
     assert run(client, lines("MAP.SET m:* ttl 1h; SET m:1 x; TTL m:1"))[-1] > 0
-    replies = client.call_all(lines("MULTI; CONFIG SET timeout 5; EXEC"))
-    assert "cannot be part of a transaction" in repr(replies) and server.option("timeout") == "0"
     with server.client("admin") as admin:
         admin.expect("ACL DELUSER admin", "1")
         assert admin.is_closed()

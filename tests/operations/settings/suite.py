@@ -8,11 +8,11 @@ from tests.harness import Runner, Suite
 from tests.harness.runner import positive, tests_in
 from tests.harness.suites import SANITIZERS
 
-from . import kept, random_files, reloads, safe_defaults, secrets, user_edits, warm_restarts
+from . import kept, kept_by_default, random_files, reloads, safe_defaults, secrets, user_edits, warm_restarts
 from .fixture import Settings
 
-SUITE = Suite(__doc__, tests_in(reloads, random_files, kept, user_edits, secrets, warm_restarts, safe_defaults),
-              jobs=2, seconds=20, sanitizers=SANITIZERS)
+SUITE = Suite(__doc__, tests_in(reloads, random_files, kept, kept_by_default, user_edits, secrets, warm_restarts,
+                                safe_defaults), jobs=2, seconds=20, sanitizers=SANITIZERS)
 
 
 def main() -> int:

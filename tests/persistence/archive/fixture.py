@@ -60,6 +60,7 @@ class ArchiveFixture(LogFixture):
         """Its master changes only when the scenario causes that."""
         group = Group(self.binary, self.folder)
         group.servers, group.endings = self.servers, self.endings
+        group.share_no_settings()
         group.form(3, [*LOGGED, *self.archive_flags, "--cluster-manual-failover-timeout", PATIENT_MS,
                        "--shutdown-timeout", 0, *flags], timeout_ms=PATIENT_MS)
         await_archived(group.master())

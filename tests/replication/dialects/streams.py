@@ -85,7 +85,7 @@ def restart(server: Server) -> None:
 
 def streams_in_files(fixture: PeerFixture) -> None:
     """Producers and released entries survive the log, its compaction and dump.rdb, also under other options."""
-    server = fixture.start("logged", flags=f"--appendonly yes --appendfsync always {OTHER_OPTIONS}")
+    server = fixture.start("logged", flags=f"--appendonly yes --appendfsync always --keep-settings no {OTHER_OPTIONS}")
     twin = fixture.start("twin")
     do(server, "XADD plain 1 f v", "XGROUP CREATE plain g 0", "XREADGROUP GROUP g c CLAIM 0 STREAMS plain >",
        "CONFIG SET stream-idmp-maxsize 100 stream-idmp-duration 100")

@@ -237,6 +237,7 @@ def mirror_in_group(fixture: MirrorFixture, *flags: str) -> Group:
     """Its master has logged an age. No member fails over by itself yet."""
     group = Group(fixture.binary, fixture.folder)
     group.servers, group.endings = fixture.servers, fixture.endings
+    group.share_no_settings()
     group.form(3, [*DURABLE, "--cluster-manual-failover-timeout", PATIENT_MS, "--shutdown-timeout", 0,
                    "--map", f"{MAP} {map_of(fixture.items.fields, MIRROR)[MAP]}", *flags], timeout_ms=PATIENT_MS)
     master = group.await_whole()

@@ -53,6 +53,7 @@ class Trial:
             self.group = Group(fixture.binary, fixture.folder)
             self.group.servers, self.group.endings = fixture.servers, fixture.endings
             flags = [word for name, fields in maps.items() for word in ("--map", f"{name} {fields}")]
+            self.group.share_no_settings()
             self.group.form(3, [*DURABLE, *flags], timeout_ms=PATIENT_MS)
         else:
             self.node, _ = fixture.serve_maps(maps, *DURABLE * is_long)

@@ -1,0 +1,66 @@
+"""A group shares its settings, although no option asks for that, and also without a secret."""
+from __future__ import annotations
+
+import hashlib
+
+from tests.harness import resp
+from tests.harness.failover_group import PATIENT_MS, Group
+from tests.harness.requests import lines, run
+
+from .refusals import await_gauge
+from .shared_settings import admits, await_each, await_equal
+from .upgrades import make_master
+
+INTERN = ["--user", "intern", "on", ">x", "~*", "+@all", "--notify-keyspace-events", "Kl"]
+
+
+def check_successor(group: Group, password: str) -> None:
+    group.form(flags=INTERN, password=password)
+    assert group.ask("ACL", "DELUSER", "intern") == 1
+    group.order("MAP.SET", "job:*", "eviction", "none")
+    group.order("CONFIG", "SET", "notify-keyspace-events", "Egx")
+    dead = group.kill_master()
+    assert group.ask("MAP.LIST") == [b"job:*"]
+    assert group.ask("CONFIG", "GET", "notify-keyspace-events")[1] == b"gxE"
+    assert not admits(group.master(), "intern", "x")
+    dead.restart()
+    assert not admits(dead, "intern", "x")
+
+
+def test_open_group_shares(group: Group) -> None:
+    """a deleted user, a map and an option outlive a failover, and a restart with the same flags"""
+    check_successor(group, "")
+
+
+def test_group_with_password_shares(group: Group) -> None:
+    """the same if the members log in with requirepass"""
+    check_successor(group, "secret")
+
+
+def test_login_stays_at_each_member(group: Group) -> None:
+    """without a secret each member takes and keeps its own step of a rotation, while other changes are shared"""
+    members = group.form(flags=INTERN, password="old", timeout_ms=PATIENT_MS)
+    master, first = await_equal(group), group.replicas()[0]
+    first.order("ACL", "SETUSER", "default", ">new")
+    assert group.ask("ACL", "DELUSER", "intern") == 1
+    await_each(members, "refuses the user", lambda member: not admits(member, "intern", "x"))
+    assert admits(first, "default", "new") and not admits(master, "default", "new")
+    for step in lines("ACL SETUSER default >new; CONFIG SET masterauth new; CONFIG SET requirepass new"):
+        for member in members:
+            member.order(*step)
+            member.password = "new"
+    first.restart()
+    await_gauge(group, "1")
+    make_master(group, first)
+    group.order("CONFIG", "SET", "timeout", 200)
+    assert not any(admits(member, "default", "old") for member in members)
+
+
+def test_client_cannot_put_settings(group: Group) -> None:
+    """a client with the members' password cannot send settings as a member would"""
+    group.form(password="secret", timeout_ms=PATIENT_MS)
+    text = b'cobnut-settings 1 99 0 1\nuser "eve" 1 l- "unknown" "on nopass +@all"\n'
+    text += b"checksum %s\n" % hashlib.sha1(text).hexdigest().encode()
+    with await_equal(group).connect() as client:
+        assert resp.is_error(client.call("REPLCONF", "cobnut-settings-put", text), "NOPERM")
+        assert run(client, lines("ACL USERS")) == [[b"default"]]
