@@ -435,7 +435,7 @@ const Option kProcessRows[] = {
      .field = &Options::keep_settings,
      .ours = true,
      .doc = "Changes of users, maps and options outlive a restart, and reach all members of a "
-            "failover group."},
+            "failover group. The AOF and a group imply it."},
     {.name = "load-kept-settings",
      .field = &Options::load_kept_settings,
      .ours = true,

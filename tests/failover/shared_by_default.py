@@ -2,13 +2,13 @@
 from __future__ import annotations
 
 import hashlib
+import hmac
 
-from tests.harness import resp
 from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.requests import lines, run
 
 from .refusals import await_gauge
-from .shared_settings import admits, await_each, await_equal
+from .shared_settings import admits, await_each, await_equal, lasting_client
 from .upgrades import make_master
 
 INTERN = ["--user", "intern", "on", ">x", "~*", "+@all", "--notify-keyspace-events", "Kl"]
@@ -57,10 +57,15 @@ def test_login_stays_at_each_member(group: Group) -> None:
 
 
 def test_client_cannot_put_settings(group: Group) -> None:
-    """a client with the members' password cannot send settings as a member would"""
+    """a client with the members' password changes nothing by sending settings as a member would"""
     group.form(password="secret", timeout_ms=PATIENT_MS)
     text = b'cobnut-settings 1 99 0 1\nuser "eve" 1 l- "unknown" "on nopass +@all"\n'
     text += b"checksum %s\n" % hashlib.sha1(text).hexdigest().encode()
-    with await_equal(group).connect() as client:
-        assert resp.is_error(client.call("REPLCONF", "cobnut-settings-put", text), "NOPERM")
-        assert run(client, lines("ACL USERS")) == [[b"default"]]
+    key = hashlib.sha256(b"secret").hexdigest().encode()
+    for member in (await_equal(group), group.replicas()[0]):
+        with lasting_client(group, member) as client:
+            challenge = client.call("AUTH", "(node)", "CHALLENGE", "?").removeprefix(b"PASSWORD ")
+            proof = hmac.new(key, b"replica proof " + challenge + b" nonce", "sha256").hexdigest()
+            run(client, [["AUTH", "(node)", "PASSWORD", "default", "nonce", proof]])
+            assert not client.call("REPLCONF", "cobnut-settings-put", text).startswith(b"99")
+        assert member.ask("ACL", "USERS") == [b"default"]

@@ -4,7 +4,7 @@ import pathlib
 import shutil
 
 from tests.harness import WAIT_SECONDS, Client, archive, resp, until
-from tests.harness.preload import SYNCS_HANG, Disk, disk_switch
+from tests.harness.preload import Disk, disk_switch
 from tests.harness.requests import lines, run
 from tests.harness.server import READY
 from tests.harness.small_disk import SmallDisk
@@ -99,11 +99,13 @@ def test_changes_on_stalled_disk(fixture: Settings) -> None:
     server.environment |= disk.switch.environment
     server.restart()
     with server.connect(WAIT_SECONDS) as waiter, server.connect(WAIT_SECONDS) as operator:
-        with disk.switch.at(SYNCS_HANG):
-            waiter.send_requests([["ACL", "DELUSER", "gone"]])
-            until("the user is gone", lambda: not server.admits("gone", "pw"))
-            operator.ok("CONFIG SET timeout 200", "CONFIG SET maxmemory 1gb")
-            assert not waiter.has_input()
+        disk.set_state(Disk.NEXT_STOPS)
+        waiter.send_requests([["ACL", "DELUSER", "gone"]])
+        until("the user is gone", lambda: not server.admits("gone", "pw"))
+        operator.ok("CONFIG SET timeout 200", "CONFIG SET maxmemory 1gb")
+        assert not waiter.has_input()
+        until("the disk hangs", disk.standing_call)
+        disk.set_state(Disk.FREE)
         assert waiter.read() == 1
     server.restart()
     assert server.option("timeout") == "200" and not server.admits("gone", "pw")
