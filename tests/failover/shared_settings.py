@@ -112,7 +112,7 @@ def test_settings_reach_all_members(group: Group) -> None:
 
 def test_successor_has_settings(group: Group) -> None:
     """a change outlives its master, and the stop of the whole group without the AOF"""
-    group.flags = ["--threads", 2]
+    group.flags = ["--threads", 2, "--appendonly", "no"]
     form(group, timeout_ms=1000)
     wanted = change(group)
     dead = group.kill_master()
@@ -172,7 +172,7 @@ def test_member_refuses_change(group: Group) -> None:
 def test_member_cannot_apply_later(group: Group) -> None:
     """a member that has slept through a change that it cannot apply takes later ones, and is not ready until an undo"""
     http_port = group.free_port()
-    form(group, own_texts=("maxmemory 1gb\n", "maxmemory 1gb\n", f"http-port {http_port}\n"), timeout_ms=1000)
+    form(group, own_texts=("", "", f"maxmemory 0\nhttp-port {http_port}\n"), timeout_ms=1000)
     odd = group.members[2]
     odd.kill()
     group.order("MAP.SET", "page:*", "max-size", "10%")
@@ -365,7 +365,7 @@ def test_settings_over_tls(group: Group) -> None:
 
 def test_warm_restart_of_group(group: Group) -> None:
     """without the AOF, a group keeps its keys through the stop of all members"""
-    group.flags = ["--threads", 2]
+    group.flags = ["--threads", 2, "--appendonly", "no"]
     master = form(group, "warm-restart 1h\n")
     fill(group.connect(master), "key:", 100)
     for member in [*group.replicas(), master]:
@@ -378,7 +378,7 @@ def test_warm_restart_of_group(group: Group) -> None:
 
 def test_warm_restart_brings_no_old_value(group: Group) -> None:
     """a member that has stopped before later writes is not elected with its old keys, and holds up no election"""
-    group.flags = ["--threads", 2]
+    group.flags = ["--threads", 2, "--appendonly", "no"]
     form(group, "warm-restart 1h\n", timeout_ms=1000)
     for stops_master in (True, False):
         group.order("SET", "key", "old")
@@ -395,6 +395,7 @@ def test_warm_restart_brings_no_old_value(group: Group) -> None:
 
 def test_group_warns_of_eviction(group: Group) -> None:
     """a group warns if it may evict keys without a TTL"""
+    group.share_no_settings()
     member = group.prepare(flags=["--maxmemory", "1gb"])[0]
     member.restart()
     member.order("CONFIG", "SET", "maxmemory-policy", "volatile-lru")

@@ -92,8 +92,8 @@ MaybeCause risk_in_differences(const Symptoms& now) {
   if (peer == peers.end()) return std::nullopt;
   return Cause{
       peer->address + " differs from this member in " + join(peer->differences, ", ") + ".",
-      "A failover would change what clients see. Give the members the same file, and let "
-      "keep-settings share the changes that commands make."};
+      "A failover would change what clients see. Give the members the same file, and the same "
+      "changes of what the group does not share."};
 }
 
 }  // namespace cobnut::http
