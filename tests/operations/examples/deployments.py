@@ -27,7 +27,7 @@ def new_group(fixture: Fixture) -> Group:
     group.servers = fixture.servers
     secret = pathlib.Path(fixture.folder, "secret")
     secret.write_text("the secret of this group\n", encoding="utf-8")
-    group.flags = ["--min-free-disk", 0, "--cluster-secret-file", secret, "--cluster-require-secret", "yes"]
+    group.flags = ["--min-free-disk", 0, "--cluster-secret-file", secret]
     group.timeout_ms = PATIENT_MS
     return group
 
@@ -97,7 +97,7 @@ def test_checklist(fixture: Fixture) -> None:
 @needs(program("redis-cli"))
 @needs(program("curl"))
 def test_checklist_fails_a_cache(fixture: Fixture) -> None:
-    """the cache of `make run` with an edited file fails each check"""
+    """the server of `make run` with an edited file fails each check"""
     server = new_group(fixture).create()
     give_file(server, "conf/cobnut.toml")
     server.flags = ["--http-port", str(fixture.free_port())]
@@ -149,7 +149,7 @@ def test_cache_becomes_a_group(fixture: Fixture) -> None:
     first, *others = group.prepare(3)
     flags_in_group, first.flags = first.flags, ["--min-free-disk", "0"]
     give_file(first, "conf/cobnut.toml")
-    edit_file(first, "# keep-settings", "keep-settings")
+    edit_file(first, "# maxmemory-policy", "maxmemory-policy")
     first.start()
     writer = Writer(fixture, lambda: first.port)
     writer.check(first)

@@ -10,6 +10,7 @@ import shlex
 import tempfile
 
 from tests.harness import Fixture, Runner, Suite, manual
+from tests.harness.failover_group import Group
 from tests.harness.marks import needs
 from tests.harness.needs import library, program
 from tests.harness.postgres import POSTGRES
@@ -21,10 +22,15 @@ from .terminal import Terminal
 
 @needs(program("redis-cli"))
 def readme(fixture: Fixture) -> None:
-    """the front page's map works in the configuration of `make run`"""
-    make, toml, *transcripts = manual.blocks(manual.read("README.md"))
+    """the front page's map works in the configuration of `make run`, and its three lines are those of the tests"""
+    make, toml, *transcripts, three_lines = manual.blocks(manual.read("README.md"))
     assert shlex.split(make, comments=True) == ["make", "run", "make", "test"], make
     assert transcripts
+    group = Group(fixture.binary, fixture.folder)
+    group.password = "PASSWORD"
+    group.write_three_lines(["a:6379", "b:6379", "c:6379"])
+    tested = pathlib.Path(fixture.folder, "group.conf").read_text(encoding="ascii")
+    assert shlex.split(three_lines.replace("/etc/cobnut/", f"{fixture.folder}/group.")) == shlex.split(tested), tested
     file = pathlib.Path(fixture.folder, "cobnut.toml")
     file.write_text(manual.read("conf/cobnut.toml") + toml, encoding="utf-8")
     with fixture.running(["--http-port", fixture.free_port()], file=str(file)) as server, \

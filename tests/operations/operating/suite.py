@@ -3,10 +3,10 @@ from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 
 from . import (advice, configurations, cpus, crashes, implied, info_sections, log_formats, only_copy, other_systems,
-               platforms, starts)
+               platforms, quiet_logs, starts)
 
 SUITE = Suite(__doc__, tests_in(crashes, log_formats, cpus, platforms, starts, info_sections, advice, other_systems,
-                                configurations, implied, only_copy))
+                                configurations, implied, only_copy, quiet_logs))
 
 
 def main() -> int:

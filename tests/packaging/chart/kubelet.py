@@ -28,6 +28,7 @@ class RealKubernetes(Kubernetes):
 
     def __init__(self, binary: str, directory: str, old_binary: str) -> None:
         super().__init__(binary, directory, pace=1)
+        del self.around.secrets["cobnut-node-secret"]  # Helm creates it.
         for image in ("cobnut:old", "cobnut:0.1.0"):
             self.add_image(image, old_binary or binary)
         self.all_pods: dict[str, Pod] = {}

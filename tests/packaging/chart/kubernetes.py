@@ -49,7 +49,8 @@ class Kubernetes(Fixture):
         environment = {"LD_PRELOAD": f"{folder}/serial.so libnss_wrapper.so", "NSS_WRAPPER_HOSTS": str(self.hosts),
                        "RES_OPTIONS": "attempts:0"}
         # A line break ends the file, as when an editor has written it.
-        secrets = {"cobnut-password": {"password": PASSWORD.encode() + b"\n"}}
+        secrets = {"cobnut-password": {"password": PASSWORD.encode() + b"\n"},
+                   "cobnut-node-secret": {"secret": b"the secret of these nodes\n"}}
         self.around = Surroundings(folder, {}, secrets, environment, {}, pace)
         self.add_image("", binary)
         self.manifests: list[Manifest] = []

@@ -42,9 +42,9 @@ REFUSED: list[tuple[Values, str]] = [
     ({"failover": {"enabled": True}, "cluster": {"enabled": True}}, "one of the two modes"),
     ({"failover": {"enabled": True}, "standby": {"replicas": 1}}, "failover.members gives it replicas"),
     ({"config": {"failover": {"failover-vote-only": True}}}, "each must hold the keys"),
-    ({"failover": {"enabled": True}, "settings": {"keep": True}}, "settings.keep needs failover.secret"),
     ({"persistence": {"enabled": False}, "settings": {"keep": True}}, "settings.keep needs persistence.enabled"),
-    ({"failover": {"secret": "group"}}, "only for a failover group"),
+    ({"failover": {"secret": "group"}}, "needs failover.enabled"),
+    ({"cluster": {"secret": "nodes"}}, "needs cluster.enabled"),
     ({"failover": {"enabled": True, "secret": "group"}, "config": OWN_SECRET_FILE}, "leave that option out"),
     ({"config": {"process": {"keep-settings": True}}}, "settings.keep sets it"),
     ({"archive": {"url": "s3://b"}, "persistence": {"enabled": False}}, "holds the AOF"),
@@ -131,18 +131,19 @@ def failover_group(_: Kubernetes) -> None:
 
 @needs(HELM)
 def kept_settings(_: Kubernetes) -> None:
-    """settings.keep is off by default and works in each mode; a group's secret may also be a file of the user"""
+    """settings.keep is left to the server; a group and a cluster have a secret, which may be the user's"""
     def options(values: Values) -> list[tuple[str, object]]:
         return sorted((name, value) for table in parse_toml(configuration_in(parse(render(values)))).values()
                       for name, value in table.items() if name in ("keep-settings", "cluster-secret-file"))
 
-    keep, kept = {"settings": {"keep": True}}, ("keep-settings", True)
-    assert options({}) == [] and render({"settings": {"keep": False}}) == render({"settings": None}) == render({})
-    assert options(keep) == options(keep | {"cluster": {"enabled": True}}) == [kept]
-    own = {"failover": {"enabled": True}, "config": OWN_SECRET_FILE}
-    assert options(keep | own) == [("cluster-secret-file", "/more/secret"), kept]
+    assert options({}) == [] and render({"settings": None}) == render({})
+    assert options({"settings": {"keep": False}}) == [("keep-settings", False)]
+    for mode in ("failover", "cluster"):
+        values = {mode: {"enabled": True}}
+        assert options(values) == [("cluster-secret-file", "/run/secrets/cobnut/group-secret")]
+        assert options(values | {"config": OWN_SECRET_FILE}) == [("cluster-secret-file", "/more/secret")]
+        assert render(values) == render(values), "a tool that renders again would change the secret"
     group = {"failover": {"enabled": True, "secret": "group"}, "password": {"enabled": False}}
-    assert options(keep | group) == [("cluster-secret-file", "/run/secrets/cobnut/group-secret"), kept]
     pod = of_kind(parse(render(group)), "StatefulSet")[0]["spec"]["template"]["spec"]
     (volume,) = [one for one in pod["volumes"] if one["name"] == "secrets"]
     assert [source["secret"]["name"] for source in volume["projected"]["sources"]] == ["group"], volume

@@ -1,17 +1,13 @@
-"""Scenarios with settings.keep. What a command has changed outlives a pod, and reaches all members of a group."""
+"""What a command has changed outlives a pod, and reaches all members of a group."""
 from __future__ import annotations
 
 from tests.harness import Client, resp
 from tests.harness.marks import long, needs
 
 from . import clusters, groups, manifests
-from .kubelet import RealKubernetes
 from .kubernetes import PASSWORD, Kubernetes, until
 from .manifests import HELM, Values
-from .releases import check_refused
 
-KEEP: Values = {"settings": {"keep": True}}
-GROUP: Values = KEEP | {"failover": {"enabled": True, "secret": "group"}}
 SECRETS = {"group": {"secret": b"the secret of this group\n"}, "users": {"users.acl": b"user intern on >pw +@all\n"}}
 USERS: Values = {"users": {"secret": "users"}}
 
@@ -19,7 +15,7 @@ USERS: Values = {"users": {"secret": "users"}}
 def release_group(kube: Kubernetes, more: Values | None = None) -> int:
     """Returns the number of the master's pod."""
     kube.around.secrets.update(SECRETS)
-    groups.release(kube, more=GROUP | (more or {}))
+    groups.release(kube, more=more)
     return clusters.pod_with_role(kube, "master")
 
 
@@ -60,16 +56,17 @@ def replace(kube: Kubernetes, numbers: list[int]) -> None:
 
 @needs(HELM)
 def server_keeps(kube: Kubernetes) -> None:
-    """a new pod has the users that commands have left, but the password of the Secret; a reload keeps those users"""
+    """a new pod has the users and the password that commands have left; a reload keeps those users"""
     kube.around.secrets.update(SECRETS)
-    kube.release(manifests.render(KEEP | USERS))
+    kube.release(manifests.render(USERS))
     change_users(kube, 0)
     order(kube, 0, "CONFIG", "SET", "requirepass", "other")
+    kube.password = "other"
     kube.delete_pods([0], grace=False)
     kube.create_missing_pods()
     kube.await_ready()
     check_users(kube)
-    assert admitting(kube, "default", PASSWORD) and not admitting(kube, "default", "other")
+    assert admitting(kube, "default", "other") and not admitting(kube, "default", PASSWORD)
     with open(kube.pods[0].mounts["/run/secrets/cobnut"] / "users.acl", "a", encoding="ascii") as file:
         file.write("user reader on >pw +@read\n")  # The kubelet has updated the Secret.
     assert kube.ask(0, "CONFIG", "RELOAD") == [b"applied", [b"user reader"], b"needs-restart", []]
@@ -139,7 +136,7 @@ def group_unapplied(kube: Kubernetes) -> None:
     order(kube, master, "MAP.SET", "page:*", "max-size", "40%")
     replica = clusters.pod_with_role(kube, "slave")
     unlimited = {"config": groups.GROUP["config"] | {"memory": {"maxmemory": 0}}}
-    kube.manifests = kube.on_free_ports(manifests.render(GROUP | unlimited))
+    kube.manifests = kube.on_free_ports(manifests.render(groups.GROUP | unlimited))
     kube.create_config_maps(kube.manifests)
     kube.delete_pods([replica])  # An upgrade begins.
     kube.create_missing_pods()
@@ -152,23 +149,3 @@ def group_unapplied(kube: Kubernetes) -> None:
     order(kube, clusters.pod_with_role(kube, "master"), "MAP.SET", "page:*", "max-size", "10mb")
     groups.await_whole(kube, 3)
     groups.check_no_crash(kube)
-
-
-@long
-@needs(HELM)
-def helm_kept_settings(kube: RealKubernetes) -> None:
-    """one upgrade gives a running group its secret and settings.keep, and it loses them only by name
-
-    The check before an installation does without a secret that does not exist yet.
-    """
-    kube.around.secrets.update(SECRETS)
-    kube.start()
-    kube.deploy("install", values=groups.GROUP | USERS)
-    groups.await_whole(kube, 3)
-    kube.deploy("upgrade", "--reuse-values", "--set", "settings.keep=true,failover.secret=group")
-    groups.await_whole(kube, 3)
-    change_users(kube, clusters.pod_with_role(kube, "master"))
-    check_users(kube)
-    check_refused(kube, "--set 'failover.secret=,settings.keep=false'", values=groups.GROUP | USERS)
-    run = kube.helm("install", release="late", values=KEEP | {"failover": {"enabled": True, "secret": "late"}})
-    assert run.returncode == 0 and "the Secret late of failover.secret does not exist" in run.stdout, run

@@ -17,8 +17,8 @@ from tests.harness.marks import Scenario, needs_of
 from tests.harness.needs import python_with, require
 from tests.harness.runner import named
 
-from . import (archives, checks, clusters, control_plane, groups, manifests, mistakes, one_server, recipes, releases,
-               rendering, settings)
+from . import (archives, checks, clusters, control_plane, defaults, groups, manifests, mistakes, one_server, recipes,
+               releases, rendering, settings)
 from .kubelet import RealKubernetes
 from .kubernetes import Kubernetes
 from .manifests import HELM
@@ -29,7 +29,8 @@ REAL: list[Scenario] = [releases.helm_new_cluster, releases.helm_old_cluster, re
                         mistakes.helm_late_objects, mistakes.helm_refused_by_api, mistakes.helm_old_volumes,
                         mistakes.helm_warnings, recipes.helm_store, recipes.helm_removed_map,
                         recipes.helm_larger_volumes, recipes.helm_stuck_scale_down, groups.helm_group_with_volumes,
-                        groups.helm_group_without_volumes, archives.helm_restore, settings.helm_kept_settings]
+                        groups.helm_group_without_volumes, archives.helm_restore, defaults.helm_group_0_7_0,
+                        defaults.helm_cluster_0_7_0]
 SCENARIOS = named([
     *REAL, clusters.cluster_scaled, clusters.cluster_restarted, clusters.cluster_killed, clusters.cluster_encrypted,
     groups.group_scaled, groups.group_killed, groups.group_lost, groups.group_encrypted, rendering.failover_group,
@@ -39,7 +40,7 @@ SCENARIOS = named([
     rendering.nulls, rendering.sidecars, checks.job, clusters.silent_pods, one_server.tier, rendering.tier_volumes,
     archives.server_restored, archives.group_restored, archives.cluster_restored, rendering.kept_settings,
     settings.server_keeps, settings.group_keeps, settings.group_keeps_without_volumes, settings.group_new_password,
-    settings.group_unapplied])
+    settings.group_unapplied, defaults.quiet_server, defaults.quiet_group, defaults.quiet_cluster])
 QUICK_PACE = 0.1
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--quick", seconds=15, label="install", allows_sanitizers=False,
               packages="check npm")

@@ -256,13 +256,14 @@ class InstallTest(Fixture, unittest.TestCase):
         self.make("install-files", PREFIX=self.path(".local"))
         self.check_service(self.path(".local/share/systemd/user/cobnut.service"), "--user")
 
-    def confined_service(self, line: str) -> tuple[Service, pathlib.Path]:
-        """Starts the installed service with this line of its configuration uncommented. It cannot write that file."""
+    def confined_service(self, *lines: str) -> tuple[Service, pathlib.Path]:
+        """Starts the installed service with these lines of its configuration uncommented. It cannot write it."""
         self.make("install-files", PREFIX=self.path("local"))
         [command] = values_of(read(self.path("local/lib/systemd/system/cobnut.service")), "ExecStart")
         binary, *flags = command.split()
         file = pathlib.Path(flags[0])
-        edit(file, f"# {line}", line)
+        for line in lines:
+            edit(file, f"# {line}", line)
         file.chmod(0o444)
         file.parent.chmod(0o555)
         self.endings.callback(file.parent.chmod, 0o755)
@@ -278,7 +279,7 @@ class InstallTest(Fixture, unittest.TestCase):
 
     @needs(program("setpriv"))
     def test_service_keeps_settings(self) -> None:
-        """The service cannot rewrite its configuration, but keeps its changes and reloads an edit."""
+        """A service that cannot rewrite its configuration keeps its changes and reloads an edit."""
         server, file = self.confined_service("keep-settings = true")
         text = file.read_bytes()
         server.order("ACL", "SETUSER", "shop", "on", ">pw", "~*", "+@all")
@@ -303,9 +304,26 @@ class InstallTest(Fixture, unittest.TestCase):
         server.terminate()
 
     @needs(program("setpriv"))
+    def test_service_keeps_its_role(self) -> None:
+        """The service may rewrite its configuration, so the roles that Sentinel gives it outlive a restart."""
+        self.assertIn("chown cobnut:cobnut /etc/cobnut\n", read(ROOT, "conf/debian/postinst"))
+        server, file = self.confined_service()
+        unit = read(self.path("local/lib/systemd/system/cobnut.service"))
+        self.assertEqual(values_of(unit, "ReadWritePaths"), [f"-{file.parent}"])
+        os.chown(file.parent, os.stat(server.folder).st_uid, -1)
+        file.parent.chmod(0o750)
+        for master, role in (((HOST, self.free_port()), "slave"), (("NO", "ONE"), "master")):
+            with server.client() as client:  # as Sentinel sends it
+                replies = client.call_all([("MULTI",), ("REPLICAOF", *master), ("CONFIG", "REWRITE"), ("EXEC",)])
+                self.assertEqual(replies[-1], [b"OK", b"OK"])
+            server.restart()
+            self.assertEqual(server.info("replication")["role"], role)
+        server.terminate()
+
+    @needs(program("setpriv"))
     def test_service_restarts_warm(self) -> None:
         """The keys of the service outlive a stop, and a later crash brings no old value back."""
-        server, _ = self.confined_service('warm-restart = "5m"')
+        server, _ = self.confined_service('maxmemory-policy = "allkeys-lru"', 'warm-restart = "5m"')
         server.order("MSET", "price", "old", "other", "old")
         server.restart()
         self.assertEqual(server.ask("MGET", "price", "other"), [b"old", b"old"])
@@ -316,14 +334,10 @@ class InstallTest(Fixture, unittest.TestCase):
         server.terminate()
 
     def test_durable_configuration(self) -> None:
-        """durable.toml starts without a warning, and its keys and users outlive a crash."""
+        """With durable.toml, keys and users outlive a crash."""
         self.make("install-files", PREFIX=self.path("local"))
-        # A low `ulimit -n` would cause a warning about the default of maxclients.
-        flags = [self.path("local/share/doc/cobnut/durable.toml"), "--maxclients", "100"]
-        server = self.add(Service(self.binary, flags, parent=self.folder))
-        self.assertNotRegex(server.log(), "(?i)warning")
+        server = self.add(Service(self.binary, [self.path("local/share/doc/cobnut/durable.toml")], parent=self.folder))
         self.assertEqual(server.option("maxmemory-policy"), "noeviction")
-        self.assertRegex(server.option("client-output-buffer-limit"), r"^normal [1-9]\d* 0 0 slave [1-9]")
         server.order("SET", "job", "waits")
         server.order("ACL", "SETUSER", "shop", "on", ">pw", "~*", "+@all")
         server.kill()
@@ -338,8 +352,7 @@ class InstallTest(Fixture, unittest.TestCase):
         port = self.free_port(4)
         # The check writes to the archive, and may look for the members. So all of them must be on this machine.
         for example, ours in {"/etc/cobnut": self.folder, "s3://bucket/shop": self.path("archive"),
-                              "10.0.0.": "127.0.0.", "6379": str(port), "6380": str(port + 1),
-                              "9121": str(port + 2)}.items():
+                              "10.0.0.": "127.0.0.", "6379": str(port), "9121": str(port + 2)}.items():
             self.assertIn(example, text)
             text = text.replace(example, ours)
         os.mkdir(self.path("archive"))

@@ -10,6 +10,7 @@ from pathlib import Path
 from tests.harness import HOST, ROOT, needs, until
 from tests.harness.certificates import Authority
 from tests.harness.http_store import HttpStore
+from tests.harness.quiet import check_quiet
 
 from .chroot import USER, Chroot
 
@@ -82,6 +83,18 @@ def test_entrypoint(chroot: Chroot) -> None:
     assert chroot.run("redis-cli", "-h", "127.0.0.2", "-p", server.port, "SAVE") == "OK\n"
     assert chroot.outside("/var/lib/cobnut/dump.rdb").exists()
     server.terminate()
+
+
+def test_quiet_image(chroot: Chroot) -> None:
+    """Without a configuration it keeps its keys through a restart, and logs no warning."""
+    server = chroot.serve(*install(chroot), host="")
+    server.order("SET", "job", "waits")
+    server.order("CONFIG", "SET", "notify-keyspace-events", "Ex")
+    server.terminate()
+    server.start()
+    assert server.ask("GET", "job") == b"waits"
+    server.terminate()
+    check_quiet(server.log())
 
 
 def test_chart_server(chroot: Chroot) -> None:
