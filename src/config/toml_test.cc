@@ -235,7 +235,7 @@ TEST_CASE("the shipped files") {
   // Stale? Run `make docs` and commit the result.
   CHECK(read(conf("reference.toml")) == reference_toml());
   ConfigLoader loader;
-  loader.options.port = 1;
+  loader.options.timeout = 1;
   loader.options.stored["hz"] = "11";
   read_toml(read(conf("reference.toml")), "reference.toml", loader);
   CHECK(all_default(loader.options));  // every option is in it, with its default

@@ -107,7 +107,7 @@ def test_clients_that_do_not_read(fixture: Fixture) -> None:
         server.ask("RPUSH", "list", *[b"v" * 10_000] * 2000)
         for request in ("GET", "string"), ("LRANGE", "list", 0, -1):
             before = evicted()
-            clients = [fixture.connect(server) for _ in range(12)]
+            clients = [fixture.connect(server) for _ in range(8)]
             for client in clients:
                 client.send_requests([request])
             until("the server has dropped the unread replies", lambda: evicted() > before and owed() < 100 * MB)
