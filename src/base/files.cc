@@ -63,6 +63,11 @@ int open_unnamed_file(const std::string& directory) {
   return named;
 }
 
+int create_empty_file(const std::string& path) {
+  const int file = open(path.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0640);
+  return file >= 0 && close(file) == 0 ? 0 : errno;
+}
+
 bool write_all(int file, Bytes bytes) {
   while (!bytes.empty()) {
     const ssize_t written = write(file, bytes.data(), bytes.size());

@@ -25,6 +25,8 @@ std::string first_word_in(const std::string& path);  // empty: there is no such 
 // Opens a file in this directory for reading and writing. It has no name, and is gone when nobody
 // has it open any more. -1: errno says why there is none.
 int open_unnamed_file(const std::string& directory);
+// It leaves an existing file as it is, and needs no block of the disk. Returns 0 or an errno.
+int create_empty_file(const std::string& path);
 bool write_all(int file, Bytes bytes);  // false: errno says why
 
 // ---- Durability. The functions that return an int return 0 or an errno.

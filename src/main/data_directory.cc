@@ -17,11 +17,9 @@
 namespace cobnut {
 namespace {
 
-// The lock file of nodes.conf has this note while the member's keys are in the AOF.
-constexpr Bytes kNoteOfLoggedMember = "aof";
-
-std::string lock_of_nodes_file(const Options& options) {
-  return options.cluster_config_file + ".lock";
+// This empty file exists while the keys of the member are in the AOF.
+std::string mark_of_logged_member(const Options& options) {
+  return options.cluster_config_file + ".logged";
 }
 
 bool is_present(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
@@ -47,7 +45,7 @@ Status check_implied_log(const Options& options) {
 Status check_member_has_its_log(const Options& options) {
   if (!options.has_failover_group() || !options.appendonly || aof::has_log_in(options.dir) ||
       !is_present(dump_path(options)) || !is_present(options.cluster_config_file) ||
-      first_word_in(lock_of_nodes_file(options)) != kNoteOfLoggedMember)
+      !is_present(mark_of_logged_member(options)))
     return Ok{};
   return Error{formatted(
       "this member has {0} in place of its AOF. If the data were restored, its failover group "
@@ -107,9 +105,13 @@ Descriptor claim_dump_file(Options& options, std::vector<std::string>& notes) {
 
 void note_kind_of_run(const Options& options) {
   aof::note_log_use(options.dir, options.appendonly);
-  if (options.has_failover_group())
-    aof::note_in_lock_file(lock_of_nodes_file(options),
-                           options.appendonly ? kNoteOfLoggedMember : Bytes());
+  if (!options.has_failover_group()) return;
+  const std::string mark = mark_of_logged_member(options);
+  if (options.appendonly) {
+    create_empty_file(mark);
+  } else {
+    unlink(mark.c_str());
+  }
 }
 
 }  // namespace cobnut

@@ -39,8 +39,10 @@ OnCorruption on_corruption(LogCorrupt option) {
 
 // An AOF that is only implied goes on with no log that the last run did not use.
 Result<std::unique_ptr<LogDirectory>> open_at_start(const Options& options) {
-  if (options.is_written("appendonly")) return LogDirectory::open(directory_of(options));
-  if (!options.found.has_live_aof) RETURN_IF_ERROR(move_outdated_log_away(options.dir));
+  if (!options.found.has_live_aof) {
+    if (options.is_written("appendonly")) return LogDirectory::open(directory_of(options));
+    RETURN_IF_ERROR(move_outdated_log_away(options.dir));
+  }
   auto opened = LogDirectory::open(directory_of(options));
   if (opened.ok()) return opened;
   return Error{opened.error() + ". To start without the AOF, set appendonly no"};

@@ -101,15 +101,15 @@ def test_aof_that_the_last_run_did_not_use(fixture: Fixture) -> None:
     assert left_out.ask("GET", "key") == b"old"
 
 
-def test_aof_without_a_note(fixture: Fixture) -> None:
-    """an AOF of a release that left no note counts, unless dump.rdb is newer"""
+def test_aof_without_a_mark(fixture: Fixture) -> None:
+    """an AOF of a release that left no mark counts, unless dump.rdb is newer"""
     for is_dump_newer, value in (False, b"logged"), (True, b"saved"):
         server = serve(fixture, "--appendonly", "yes")
         server.order("SET", "key", "saved")
         server.order("SAVE")
         server.order("SET", "key", "logged")
         server.terminate()
-        (log := pathlib.Path(server.folder, "log")).joinpath("lock").write_bytes(b"")
+        (log := pathlib.Path(server.folder, "log")).joinpath("used").unlink(missing_ok=True)
         make_older(log if is_dump_newer else log.parent)
         restart(server, server.kill, [])
         assert server.ask("GET", "key") == value

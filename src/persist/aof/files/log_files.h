@@ -29,6 +29,8 @@ Status disk_status(const char* what, const std::string& path, int error);  // 0 
 
 constexpr char kLockName[] = "lock";  // the file that LogDirectory locks
 
+constexpr char kUsedName[] = "used", kUnusedName[] = "unused";  // see replay/last_run.h
+
 // A file of the stream is called N.log.new until the disk has all files before it (W1).
 constexpr char kProvisionalSuffix[] = ".new";
 inline std::string provisional_name(uint32_t number) {

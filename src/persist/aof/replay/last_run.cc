@@ -4,6 +4,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include <cerrno>
+#include <cstdio>
 #include <vector>
 
 #include "base/clock.h"
@@ -20,7 +22,9 @@
 namespace cobnut::aof {
 namespace {
 
-constexpr Bytes kNoteOfLogOn = "on", kNoteOfLogOff = "off";
+std::string use_mark_in(const std::string& dir, bool is_on) {
+  return dir + "/log/" + (is_on ? kUsedName : kUnusedName);
+}
 
 std::string log_lock_in(const std::string& dir) { return dir + "/log/" + kLockName; }
 
@@ -40,24 +44,21 @@ bool has_log_in(const std::string& dir) {
 bool was_log_left_on(const Options& options) {
   const std::string log = options.dir + "/log";
   if (!has_log_in(options.dir) || is_turned_off(log)) return false;
-  if (const std::string note = first_word_in(log_lock_in(options.dir)); !note.empty())
-    return note == kNoteOfLogOn;
+  for (const bool is_on : {true, false}) {
+    if (access(use_mark_in(options.dir, is_on).c_str(), F_OK) == 0) return is_on;
+  }
   return has_snapshot_mark(log) || !is_log_older_than_snapshots(options);
 }
 
+// A power cut may lose a first mark, but it must not bring back a wrong one.
 void note_log_use(const std::string& dir, bool is_on) {
   if (!is_on && (!has_log_in(dir) || is_log_locked(dir))) return;
-  note_in_lock_file(log_lock_in(dir), is_on ? kNoteOfLogOn : kNoteOfLogOff);
-}
-
-// A power cut may lose a first note, but it must not bring back a wrong one.
-void note_in_lock_file(const std::string& path, Bytes word) {
-  const std::string before = first_word_in(path);
-  if (before == word) return;
-  const Descriptor file(open(path.c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC));
-  if (!file.is_open()) return;
-  write_all(file.get(), word);
-  if (!before.empty()) fsync(file.get());
+  const std::string mark = use_mark_in(dir, is_on);
+  if (rename(use_mark_in(dir, !is_on).c_str(), mark.c_str()) == 0) {
+    sync_parent(mark);
+  } else {
+    create_empty_file(mark);
+  }
 }
 
 Status move_outdated_log_away(const std::string& dir) {

@@ -24,7 +24,9 @@ int64_t changed_ns(const std::string& path) {
 int64_t files_changed_ns(const std::string& directory) {
   int64_t newest = 0;
   for_each_name(directory, [&](Bytes name) {
-    if (name == "." || name == ".." || name == "lock" || name == "off") return;
+    if (name == "." || name == ".." || name == "lock" || name == "off" || name == kUsedName ||
+        name == kUnusedName)
+      return;
     newest = std::max(newest, changed_ns(directory + "/" + std::string(name)));
   });
   return newest;
