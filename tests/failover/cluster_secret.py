@@ -174,6 +174,7 @@ def test_upgrade_to_a_secret(group: Group) -> None:
     first, last = group.replicas()
     with writing(group) as check_writes:
         for member in (first, master, last):
+            member.set_flag("cluster-require-secret", "no")
             member.set_flag("cluster-secret-file", save_secrets(member, SECRET))
             upgrade(group, member)
             check_writes()
@@ -198,6 +199,7 @@ def test_required_secret_in_a_group(group: Group) -> None:
     group.form(password=PASSWORD, timeout_ms=PATIENT_MS)
     master, (replica, late) = group.master(), group.replicas()
     for member in (master, replica):
+        member.configure("cluster-require-secret", "no")
         member.configure("cluster-secret-file", save_secrets(member, SECRET))
     master.configure("cluster-require-secret", "yes")
     late.await_log("that node requires the secret")
@@ -213,7 +215,7 @@ def test_required_secret_in_a_cluster(group: Group) -> None:
     group.endings.enter_context(cluster.endings)
     first, second, _ = nodes = cluster.form_groups([range(8192), range(8192, 16384)], [0])
     for node in nodes:
-        node.order("CONFIG", "SET", "cluster-secret-file", save_secrets(node, SECRET))
+        node.order("CONFIG", "SET", "cluster-require-secret", "no", "cluster-secret-file", save_secrets(node, SECRET))
     first.order("CONFIG", "SET", "cluster-require-secret", "yes")
     first.await_log("it has sent no login")
     check_message_crosses(second, first)

@@ -336,7 +336,6 @@ TEST_CASE("a replica counts the commands of its master, and may end when one fai
   CHECK(info_value(replica, "commandstats", "cmdstat_lpop").ends_with("failed_calls=1"));
   CHECK(eventually([&] { return fact(replica, "cobnut_master_commands_failed") == "1"; }));
 
-  replica.run({"CONFIG", "SET", "hide-user-data-from-log", "yes"});
   client.run({"DEBUG", "REPLICATE", "HINCRBY", "secret", "f", "x"});
   CHECK(eventually([&] { return contains(other.output(), "failed here: HINCRBY: ERR"); }));
   CHECK(!contains(other.output(), "secret"));

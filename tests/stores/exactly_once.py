@@ -259,7 +259,7 @@ def test_unusable_table(fixture: StoreFixture, table: AnyTable) -> None:
 def test_doubt_without_table(fixture: StoreFixture, table: PostgresTable) -> None:
     """without cobnut_writers the start and the log warn, and a lost answer names its keys"""
     shop = Shop(fixture, table, has_table=False)
-    node = shop.serve()
+    node = shop.serve("--hide-user-data-from-log", "no")
     node.await_log("the table cobnut_writers is missing")
     with shop.at_commits("lose answer"):
         run(fixture.connect(node), order(1))

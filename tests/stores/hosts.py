@@ -163,7 +163,7 @@ def test_innodb_read_only(fixture: StoreFixture, database: MysqlTable) -> None:
     database.server.start()
     assert fixture.serve_maps(map_of(pair.texts, THROUGH))[1].call("INCR", "m:1") == 201
     assert fixture.serve_maps(map_of(pair.texts))[1].call("GET", "m:1") == b"100"
-    node, client = fixture.serve(database, THROUGH)
+    node, client = fixture.serve(database, THROUGH, "--hide-user-data-from-log", "no")
     client.expect("GET m:1", "100")
     fixture.begin(node, "SET m:1 5")
     node.await_log("does not accept writes: the database is read-only")

@@ -143,7 +143,7 @@ def test_one_row_fails_fill(fixture: StoreFixture) -> None:
     store.intercept = lambda words: b"-TRYAGAIN bad page\r\n" if words[0] == b"MGET" and b"150" in words else None
     node, client = fixture.serve(store)
     client.ok(f"MAP.LOAD {MAP}")
-    node.await_log("has ended without 1 rows that failed: bad page")
+    node.await_log("has ended without 1 rows that failed")
     assert len(node.in_memory()) == 249 and "has filled" not in node.log()
 
 
@@ -221,10 +221,10 @@ def test_locked_row(fixture: StoreFixture, table: RemoteTable) -> None:
 
 
 def test_hidden_user_data(fixture: StoreFixture) -> None:
-    """with hide-user-data-from-log the log has neither the key nor the store's words about it"""
+    """by default the log has neither the key nor the store's words about it"""
     store = fixture.own_store()
     store.intercept = lambda words: b"-FAILED no row for secret\r\n" if words[:2] == [b"MGET", b"secret"] else None
-    node, client = fixture.serve(store, THROUGH, "--hide-user-data-from-log", "yes")
+    node, client = fixture.serve(store, THROUGH)
     script(client, f"SET m:secret {BAD} -> STORE this value* \n GET m:secret -> STORE no row for secret")
     node.await_log("has refused the key")
     assert "secret" not in node.log() and "breaks a check" not in node.log()

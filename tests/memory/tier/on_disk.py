@@ -14,6 +14,7 @@ from .fixture import MAXMEMORY, TIER_BYTES, TierFixture, TierNode, value_of, val
 
 LOGGED = ["--appendonly", "yes", "--auto-aof-rewrite-percentage", 0]
 LONG_BYTES = 10_000
+SHOW_KEYS = ["--hide-user-data-from-log", "no"]
 DAMAGED = "the value of victim in database 0 is damaged"
 
 
@@ -217,7 +218,7 @@ def test_fault_fails_a_start(fixture: TierFixture) -> None:
 
 
 def test_damage_fails_a_save(fixture: TierFixture) -> None:
-    node = fixture.server()
+    node = fixture.server(*SHOW_KEYS)
     expected = with_victim(node)
     node.order("SAVE")
     node.damage(expected["victim"])
@@ -230,7 +231,7 @@ def test_damage_fails_a_save(fixture: TierFixture) -> None:
 
 def test_damage_stops_a_compaction(fixture: TierFixture) -> None:
     """The log keeps the last good copy. The compaction goes on when the key is set."""
-    node = fixture.server(*LOGGED)
+    node = fixture.server(*LOGGED, *SHOW_KEYS)
     expected = with_victim(node)
 
     def break_compaction() -> None:

@@ -24,6 +24,21 @@ def details(server: Observed, kind: str, name: str, user: str = "default") -> An
     return json.loads(server.get(f"/console/{kind}.json?name={urllib.parse.quote(name)}", headers=login).body)
 
 
+def slow_commands(fixture: HttpFixture) -> None:
+    """slow commands show their names and keys, and their other arguments only with http-console-values"""
+    def shown() -> list[str]:
+        return [" ".join(command["words"]) for command in server.json("/console/now.json?view=clients")["slow"]]
+
+    server = fixture.server("--slowlog-log-slower-than", "0")
+    for line in ("SET a hush EX 100", "MSET b hush c hush", "EVAL return'hush' 1 d hush", "OBJECT ENCODING a",
+                 "RPUSH e" + " hush" * 100, "CONFIG SET slowlog-log-slower-than -1"):
+        server.ask(*line.split())
+    assert {"SET a (hidden)", "MSET b (hidden) c (hidden)", "EVAL (hidden) d (hidden)", "OBJECT ENCODING a",
+            "RPUSH e (hidden)"} <= set(shown()), shown()
+    server.order("CONFIG", "SET", "http-console-values", "yes")
+    assert "SET a hush EX 100" in shown()
+
+
 def plotted_series(fixture: HttpFixture) -> None:
     """the samples have errors by kind, CPU, network, and the rates of maps that come and go"""
     server = fixture.server("--map", "a:*", "--map", "b:*")

@@ -30,7 +30,7 @@ def flushes(fixture: HttpFixture) -> None:
     with master.client("ann") as client:
         client.call("CLIENT", "SETNAME", "cron")
         fields = dict(field.split("=", 1) for field in client.call("CLIENT", "INFO").decode().split())
-        who = f'client id={fields["id"]} addr={fields["addr"]} user="ann" name="cron"'
+        who = f'client id={fields["id"]} addr={fields["addr"]} user="ann" name=*redacted*'
         for words in ("FLUSHALL NOW", "MULTI", "FLUSHALL", "DISCARD", "SWAPDB 0 99", "FT._DROPINDEXIFX none",
                       "FT.CREATE shop SCHEMA n NUMERIC", "FT.DROPINDEX shop", "MAP.CLEAR page:*", "SET a 1", "FLUSHALL",
                       "SELECT 3", "SET a 1", "MULTI", "FLUSHDB ASYNC", "EXEC", "SET a 1",
@@ -54,7 +54,7 @@ def flushes(fixture: HttpFixture) -> None:
 
 def flush_flood(fixture: HttpFixture) -> None:
     """a flood takes few lines and hides no other command; a stop writes what is left; names stay text"""
-    server = fixture.server("--log-format", "json")
+    server = fixture.server("--log-format", "json", "--hide-user-data-from-log", "no")
     with server.connect() as client:
         client.call("CLIENT", "SETNAME", 'a"%s\\' + "n" * 5000)
         client.call_all([("FLUSHDB",)] * 300 + [("FLUSHALL",), ("CONFIG", "SET", "hide-user-data-from-log", "yes"),
@@ -65,7 +65,7 @@ def flush_flood(fixture: HttpFixture) -> None:
     name = r'name="a\"%s\\' + "n" * 59 + '"...'
     assert len(firsts) == LINES_PER_MINUTE and all(line.endswith(f"{name} db=0") for line in firsts), messages
     assert flushall.startswith("flush: FLUSHALL by client") and flushall.endswith(name)
-    assert swapdb.endswith("user=*redacted* name=*redacted* db=0,1")
+    assert swapdb.endswith('user="default" name=*redacted* db=0,1')
     assert rest.startswith("flush: FLUSHDB ran 300 times within a minute. The last was FLUSHDB by client")
 
 

@@ -24,7 +24,7 @@ SCENARIOS = named([health.outages, health.whose_errors, exporter.exporter, port.
                    browser_health.browser_health, browser_health.browser_health_phone, browser_health.browser_refusals,
                    client_loads.heaviest_clients, client_loads.short_connections, exporter.newer_series,
                    settings.unlike_nodes, settings.browser_settings, archive_panel.archive_of_another,
-                   archive_panel.browser_archive, *latency.SCENARIOS])
+                   archive_panel.browser_archive, *latency.SCENARIOS, details.slow_commands])
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=35, sanitizers=SANITIZERS)
 
 

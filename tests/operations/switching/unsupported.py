@@ -11,6 +11,7 @@ from .fixture import REDIS_8, SwitchingFixture
 
 DUMP = os.path.join(ROOT, "tests/data/unsupported/redis-8.8.rdb")
 SKIP = ["--skip-unsupported-keys", "yes"]
+SHOW_KEYS = ["--hide-user-data-from-log", "no"]
 ALL_TYPES = "array (3), vectorset (2)"
 
 
@@ -39,7 +40,7 @@ def skipped(server: Server) -> tuple[int, int]:
 def test_start_names_all_types(fixture: SwitchingFixture) -> None:
     """a start from a dump or an AOF names all unsupported types, their keys and the option"""
     for name, has_aof in (("dump.rdb", "no"), ("appendonly.aof", "yes")):
-        server = start_on(fixture, name, dump_bytes(), ["--appendonly", has_aof])
+        server = start_on(fixture, name, dump_bytes(), ["--appendonly", has_aof, *SHOW_KEYS])
         assert server.await_exit() == 1
         for part in (ALL_TYPES, "skip-unsupported-keys", '"vectors:a" in database 0', r'\x1b[2J\n" in database 3'):
             assert part in server.log(), server.log()
@@ -47,10 +48,11 @@ def test_start_names_all_types(fixture: SwitchingFixture) -> None:
 
 
 def test_start_hides_names(fixture: SwitchingFixture) -> None:
-    """hide-user-data-from-log leaves the examples out"""
-    server = start_on(fixture, "dump.rdb", dump_bytes(), ["--hide-user-data-from-log", "yes"])
+    """by default the examples are left out, and the log says how to get them"""
+    server = start_on(fixture, "dump.rdb", dump_bytes())
     assert server.await_exit() == 1
     assert ALL_TYPES in server.log() and "vectors:a" not in server.log()
+    assert "hide-user-data-from-log no" in server.log()
 
 
 def test_start_skips(fixture: SwitchingFixture) -> None:
@@ -67,7 +69,7 @@ def test_start_skips(fixture: SwitchingFixture) -> None:
 def test_unknown_layout(fixture: SwitchingFixture) -> None:
     """a value whose end cannot be found stops the start even with the option"""
     dump = without_checksum(dump_bytes()).replace(b"\x1c\x0aarray:ring", b"\x28\x0aarray:ring")
-    server = start_on(fixture, "dump.rdb", dump, SKIP)
+    server = start_on(fixture, "dump.rdb", dump, SKIP + SHOW_KEYS)
     assert server.await_exit() == 1
     assert '"array:ring" of database 0 holds a value of RDB type 40' in server.log(), server.log()
 

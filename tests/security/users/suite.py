@@ -3,9 +3,9 @@ from tests.harness import Runner, Suite
 from tests.harness.runner import tests_in
 from tests.harness.suites import SANITIZERS
 
-from . import manual, option_names, revoking, rights, user_files, user_nodes
+from . import defaults, manual, option_names, revoking, rights, user_files, user_nodes
 
-SUITE = Suite(__doc__, tests_in(rights, option_names, user_files, user_nodes, manual, revoking),
+SUITE = Suite(__doc__, tests_in(rights, option_names, user_files, user_nodes, manual, revoking, defaults),
               sanitizers=SANITIZERS)
 
 
