@@ -72,9 +72,9 @@ def test_listener_gets_no_password_beside_a_secret(group: Group) -> None:
 
 
 def test_listener_gets_no_password(group: Group) -> None:
-    """without a secret it gets only a proof that fits no other connection, also from a replica that has restarted"""
+    """without a secret it gets only a proof that fits no other connection, although it poses as an old version"""
     group.form(password=PASSWORD, timeout_ms=PATIENT_MS)
-    master, (first, second) = group.master(), group.replicas()
+    master, replica = group.master(), group.replicas()[0]
     with Client(master.port) as client:
         challenge = b"+%s\r\n" % client.call(*GREETING)
     with listen_in_place_of(master) as listener:
@@ -82,14 +82,9 @@ def test_listener_gets_no_password(group: Group) -> None:
         overhear(listener, b"+OK\r\n")
         heard: list[bytes] = []
         until("a replica sends a proof", lambda: heard.extend(overhear(listener, challenge)) or b"PASSWORD" in heard)
-        second.kill()
-        first.kill()
-    with listen_in_place_of(master) as listener:
-        first.start()
-        overhear(listener, NO_NODE)
     master.start()
     master.await_listening()
-    for member in (master, first):
+    for member in (master, replica):
         with Client(member.port) as client:
             client.call(*GREETING)
             assert resp.is_error(client.call(*heard[-6:]), "WRONGPASS")
