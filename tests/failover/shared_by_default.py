@@ -3,13 +3,15 @@ from __future__ import annotations
 
 import hashlib
 import hmac
+import os
+from unittest import SkipTest
 
 from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.requests import lines, run
 
 from .refusals import await_gauge
-from .shared_settings import admits, await_each, await_equal, lasting_client
-from .upgrades import make_master
+from .shared_settings import admits, await_each, await_equal, give_file, lasting_client
+from .upgrades import make_master, upgrade
 
 INTERN = ["--user", "intern", "on", ">x", "~*", "+@all", "--notify-keyspace-events", "Kl"]
 
@@ -54,6 +56,25 @@ def test_login_stays_at_each_member(group: Group) -> None:
     make_master(group, first)
     group.order("CONFIG", "SET", "timeout", 200)
     assert not any(admits(member, "default", "old") for member in members)
+
+
+def test_upgrade_of_sharing_group(group: Group) -> None:
+    """a group of --old-binary that shares its settings takes changes at old and new masters during its upgrade"""
+    if not group.old_binary:
+        raise SkipTest("it needs --old-binary")
+    for member in group.prepare(timeout_ms=PATIENT_MS):
+        member.program = os.path.abspath(group.old_binary)
+        give_file(member, "keep-settings yes\n")
+        member.start()
+    await_equal(group)
+    users = []
+    for member in group.members:
+        upgrade(group, member)
+        for master in (member, group.members[-1]):
+            make_master(group, master)
+            users.append(b"user%d" % len(users))
+            group.order("ACL", "SETUSER", users[-1])
+    await_each(group.members, "has all users", lambda member: member.ask("ACL", "USERS") == [b"default", *users])
 
 
 def test_client_cannot_put_settings(group: Group) -> None:
