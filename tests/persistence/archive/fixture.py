@@ -145,8 +145,10 @@ class ArchiveFixture(LogFixture):
         return restored
 
     def check_points(self, *points: Point) -> None:
+        """The contents are the judge, so it does not wait for an idle master's next sign."""
+        at_once = ["--inexact"] if self.target.program == os.path.abspath(self.binary) else []
         for point in points:
-            restored = self.check(point.contents, "--until", time_text(point.time_ms))
+            restored = self.check(point.contents, "--until", time_text(point.time_ms), *at_once)
             assert restored.time_ms <= point.time_ms, (restored, point.time_ms)
 
     def check_newest(self, server: Server) -> None:

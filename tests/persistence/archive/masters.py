@@ -144,7 +144,7 @@ def test_shards(fixture: ArchiveFixture) -> None:
     note_shards("10-8191", "0-9,8192-16383")
     assert "--shard" in fixture.refusal()
     for time, index, shard, digest in wanted:
-        assert restored_by(fixture.try_restore("--until", time, "--shard", index)).shard == shard
+        assert restored_by(fixture.try_restore("--until", time, "--shard", index, "--inexact")).shard == shard
         assert fixture.target.ask("DEBUG", "DIGEST") == digest, (time, shard)
     assert restore(fixture.binary, fixture.url, Path(fixture.folder, "by-id"), "--shard", shard[0]).shard == shard
 
@@ -187,6 +187,7 @@ def test_migration_in_outage(fixture: ArchiveFixture) -> None:
         moves.move(fixture, source, target)
         until("the outage has lasted", lambda: int(archive_info(target)["age_seconds"]) > 2)
         time = time_text(fixture.tick())
+    await_archived(source)
     await_archived(target)
     shard = target.text("CLUSTER", "MYSHARDID")
     assert restored_by(fixture.try_restore("--until", time, "--shard", shard)).shard == (shard, "0-9,8192-16383")

@@ -62,7 +62,7 @@ def test_forms_of_until(fixture: ArchiveFixture) -> None:
     for text in ("2024-07-01 14:00", "2024-07-01T14:00:00", "2024-07-01 12:00:00.000Z", "2024-07-01 12:00 UTC",
                  "2024-07-01T17:30:00+05:30", "2024-07-01 04:00-08:00", f"{minutes_ago}m ago"):
         fixture.check(wanted, "--until", text, zone=BERLIN)
-    fixture.check(state_of(node), "--until", "2024-07-01 14:00", zone="UTC")
+    fixture.check(state_of(node), "--until", "2024-07-01 14:00", "--inexact", zone="UTC")
     for text in ("", "noon", "2024-09-31 12:00", "2024-07-01 25:00", "2024-07-01 12:00 PST", "10m", "-5m ago",
                  "before-flush-00000000"):
         assert text in fixture.refusal("--until", text)

@@ -48,7 +48,7 @@ class Recorder:
 
     def _inodes(self) -> dict[str, int]:
         """Each file stays open, so that no later one gets its inode."""
-        inodes = {entry.name: entry.inode() for entry in os.scandir(self.log) if entry.name != "lock"}
+        inodes = {entry.name: entry.inode() for entry in os.scandir(self.log) if entry.name not in ("lock", "used")}
         for name, inode in inodes.items():
             if inode not in self._synced:
                 self._open_files.enter_context((self.log / name).open("rb"))
