@@ -30,14 +30,10 @@ def answers(member: Member, port: int, host: str) -> bool:
     return True
 
 
-def check_hosts(member: Member, usual: str, kept: str = "") -> None:
-    """Each port answers only at `usual`, except that the port named `kept` answers at HOST."""
+def check_hosts(member: Member, only: str) -> None:
     for name, port in ports_of(member).items():
-        if name == kept:
-            assert answers(member, port, HOST), f"{name} has left {HOST}"
-        else:
-            hosts = [host for host in (HOST, OTHER_HOST) if answers(member, port, host)]
-            assert hosts == [usual], f"{name} answers at {hosts}"
+        hosts = [host for host in (HOST, OTHER_HOST) if answers(member, port, host)]
+        assert hosts == [only], f"{name} answers at {hosts}"
 
 
 @sanitized
@@ -49,7 +45,6 @@ def test_ports_follow_bind(group: Group) -> None:
         for host in OTHER_HOST, HOST:
             operator.ok(f"CONFIG SET bind {host}")
             check_hosts(member, host)
-    assert "keeps its old addresses" not in member.log()
     other.terminate()
     other.start()
     group.await_whole()
@@ -57,18 +52,13 @@ def test_ports_follow_bind(group: Group) -> None:
 
 @sanitized
 def test_bind_is_taken(group: Group) -> None:
-    """a port whose new address is taken stays and warns; only the client port makes CONFIG SET fail"""
+    """if the new address of any port is taken, CONFIG SET fails, and no port moves"""
     group.form(timeout_ms=PATIENT_MS)
     member = group.replicas()[0]
     with member.connect(WAIT_SECONDS) as operator:
-        for name, port in ports_of(member).items():
+        for port in ports_of(member).values():
             with socket.create_server((OTHER_HOST, port)):
                 reply = operator.call("CONFIG", "SET", "bind", OTHER_HOST)
-            if name == "port":
-                assert resp.is_error(reply, "ERR") and "Failed to bind" in resp.as_text(reply), reply
-            else:
-                assert reply == b"OK", reply
-                member.await_log(f"{name} keeps its old addresses: cannot listen on {OTHER_HOST} port {port}")
-                check_hosts(member, OTHER_HOST, kept=name)
-                operator.ok(f"CONFIG SET bind {HOST}")
+            assert resp.is_error(reply, "ERR") and "Failed to bind" in resp.as_text(reply), reply
+            member.await_log(f"cannot listen on {OTHER_HOST} port {port}")
             check_hosts(member, HOST)

@@ -202,6 +202,33 @@ def all_master_ports_are_blocked(group: Hosts) -> None:
     make_master(group, master)
 
 
+def implied_master_port_is_blocked(group: Hosts) -> None:
+    """machines with only the three lines form a group, which stays ready although no master-port can be reached"""
+    members = group.prepare_three_lines(timeout_ms=TIMEOUT_MS)
+    with group.hub.filtering([f"-p tcp --dport {members[0].master_port} -j DROP"]):
+        for member in members:
+            member.start()
+        group.await_whole()
+        assert members[0].ask("CONFIG", "GET", "bind")[1].decode() == f"{members[0].host} 127.0.0.1 -::1"
+        group.ask("WAIT", 3, 5000)  # There is no third replica, so this outlasts the time in which probes would count.
+        group.await_safety()
+        group.kill_master()
+        group.order("SET", "key", "value")
+
+
+def implied_bind_needs_password(group: Hosts) -> None:
+    """a member without a password does not listen on a network unless bind says so"""
+    member = group.prepare_three_lines(password="")[0]
+    for mode in "yes", "no":
+        member.set_flag("protected-mode", mode)
+        member.start()
+        assert member.await_exit() == 1
+    assert member.log().count("Set requirepass, or name the addresses in bind") == 2
+    member.set_flag("bind", member.host)
+    member.start()
+    assert member.ask("CONFIG", "GET", "master-port")[1] == b"0"
+
+
 def probes_are_no_connections(group: Hosts) -> None:
     """the probes of the ports do not count as connections"""
     master, _ = form(group, timeout_ms=PATIENT_MS)
@@ -229,4 +256,4 @@ SCENARIOS: list[Scenario] = [
     master_link_flaps, master_link_flaps_inwards, only_voter_hears_master_resign, replica_link_flaps, all_links_flap,
     cut_between_replicas_is_a_risk, replica_bus_port_is_blocked, master_port_is_blocked, master_port_refuses,
     port_is_blocked_beside_voter, replica_port_is_blocked, one_forwarder_is_blocked, all_master_ports_are_blocked,
-    probes_are_no_connections, cut_off_master_closes_again]
+    implied_master_port_is_blocked, implied_bind_needs_password, probes_are_no_connections, cut_off_master_closes_again]

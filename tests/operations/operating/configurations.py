@@ -69,7 +69,8 @@ def test_options_of_modules(fixture: Fixture) -> None:
 
 def test_arrays_in_toml(fixture: Fixture) -> None:
     """an option of several words may be an array, and CONFIG REWRITE changes it"""
-    status, output = checked(fixture, written(fixture, "c.toml", f"[failover]\nfailover-peers = [{PEERS}]\n{GROUP}"))
+    member = f"[network]\nport = 7001\n[failover]\nfailover-peers = [{PEERS}]\n{GROUP}"
+    status, output = checked(fixture, written(fixture, "c.toml", member))
     assert status == 0, output
     seeds = f"[cluster]\ncluster-enabled = true\ncluster-seeds = [{PEERS}]\n"
     status, output = checked(fixture, written(fixture, "c.toml", seeds))

@@ -133,6 +133,21 @@ def test_tls(fixture: SwitchingFixture) -> None:
     expect_failure(fixture.run_check(f"rediss://{server.address}", *trust), "redis://")
 
 
+def test_tls_host_name(fixture: SwitchingFixture) -> None:
+    """the certificate must have the host's name, and the system's authorities count unless another is given"""
+    ours, other = Authority(f"{fixture.folder}/ours"), Authority(f"{fixture.folder}/other")
+    port, named = fixture.free_port(), ours.sign("named", "DNS:localhost")
+    fixture.source(flags=["--tls-port", port, "--tls-cert-file", named.cert, "--tls-key-file", named.key,
+                          "--tls-auth-clients", "no"]).ask("PING")
+    by_address, by_name = f"rediss://{HOST}:{port}", f"rediss://localhost:{port}"
+    trust, system = ["--tls-ca-cert-file", ours.own.cert], {"SSL_CERT_FILE": ours.own.cert}
+    expect_failure(fixture.run_check(by_address, *trust), f"certificate is not for {HOST}", "--tls-host-name")
+    fixture.check(by_address, *trust, "--tls-host-name", "localhost")
+    run = fixture.run_check(by_name, environment=system)
+    assert "Servers" in run.stdout, run
+    expect_failure(fixture.run_check(by_name, "--tls-ca-cert-file", other.own.cert, environment=system), "certificate")
+
+
 def test_tls_with_plain_cluster(fixture: SwitchingFixture) -> None:
     """a Redis 7.0 cluster that names only its plain ports gets the advice to use one"""
     ours, port = Authority(f"{fixture.folder}/ours"), fixture.free_port()

@@ -259,6 +259,25 @@ def test_into_tls(fixture: ArchiveFixture) -> None:
     client.call("CONFIG", "SET", "requirepass", "")
 
 
+def test_into_tls_host_name(fixture: ArchiveFixture) -> None:
+    """a target whose certificate has another name gets nothing, unless --tls-host-name gives that name"""
+    source = fixture.archiving()
+    source.order("SET", "key", "value")
+    await_archived(source)
+    authority, port = Authority(os.path.join(fixture.folder, "authority")), fixture.free_port()
+    named = authority.sign("named", "DNS:cache.test")
+    node = fixture.unlogged("--tls-port", port, "--tls-cert-file", named.cert, "--tls-key-file", named.key,
+                            "--tls-auth-clients", "no")
+    node.ask("PING")
+    for host in HOST, "localhost":
+        done = try_into(fixture, fixture.url, f"rediss://{host}:{port}", "--tls-ca-cert-file", authority.own.cert)
+        assert done.returncode == 1 and f"certificate is not for {host}" in done.stderr, done
+    assert node.ask("DBSIZE") == 0
+    done = try_into(fixture, fixture.url, f"rediss://{HOST}:{port}", "--tls-host-name", "cache.test",
+                    environment={"SSL_CERT_FILE": authority.own.cert})
+    assert done.returncode == 0 and node.ask("GET", "key") == b"value", done
+
+
 def test_into_group(fixture: ArchiveFixture) -> None:
     """it is given a replica's address, and goes on through a failover"""
     group = fixture.group()
