@@ -30,7 +30,7 @@ class PeerFixture(Fixture):
         client.file.read(int(line[1:]))
         return client
 
-    def replica_of_script(self, flags: str = "",
+    def replica_of_script(self, flags: str = "", is_redis: bool = False,
                           snapshot: bytes = b"REDIS0004\xff") -> tuple[Server, Callable[[list[list[object]]], None]]:
         """A replica of a scripted master, and a function that sends it requests and waits until it has run them."""
         listener = self.endings.enter_context(socket.create_server(("127.0.0.1", 0)))
@@ -42,7 +42,8 @@ class PeerFixture(Fixture):
                 break
             if line in (b"PING\r\n", b"REPLCONF\r\n"):
                 link.sendall(b"+OK\r\n")
-        link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(snapshot), snapshot))
+        make = b" redis" if is_redis else b""  # A master that has taken every REPLCONF counts as Valkey.
+        link.sendall(b"+FULLRESYNC %s 0%s\r\n$%d\r\n%s" % (b"a" * 40, make, len(snapshot), snapshot))
         sent = bytearray()
 
         def send(requests: list[list[object]]) -> None:
