@@ -15,8 +15,8 @@ from tests.harness.needs import require
 from tests.harness.runner import named
 from tests.harness.suites import SANITIZERS
 
-from . import (answers, changes, failures, lone_node, move_limits, move_pace, move_shards, moves, restores, scaling,
-               trial)
+from . import (answers, changes, defaults, failures, lone_node, move_limits, move_pace, move_shards, moves, restores,
+               scaling, trial)
 
 SCENARIOS = named([
     trial.try_cluster, lone_node.lone_node, answers.replies, answers.messages, changes.grow, answers.descriptions,
@@ -24,11 +24,12 @@ SCENARIOS = named([
     moves.move_slots, moves.move_valkey, moves.move_granted, moves.move_restarts, moves.move_failovers,
     move_limits.full_target, move_limits.moved_functions, move_pace.slow_link, move_pace.slow_target,
     move_shards.move_shards, scaling.balance, scaling.groups, trial.try_cluster_with_password,
-    scaling.implied_backups, restores.restore_open_slot, restores.restore_amid_move, restores.restore_with_backups])
+    scaling.implied_backups, restores.restore_open_slot, restores.restore_amid_move, restores.restore_with_backups,
+    defaults.fix_beside_writes, defaults.cancel_half_migration])
 ONLY_COBNUT = ("try_cluster", "lone_node", "move_slots", "move_granted", "move_restarts", "move_failovers",
                "full_target", "moved_functions", "slow_link", "slow_target", "move_shards", "balance", "groups",
                "try_cluster_with_password", "restore_open_slot", "restore_amid_move", "restore_with_backups",
-               "implied_backups")
+               "implied_backups", "fix_beside_writes", "cancel_half_migration")
 
 
 def case_of(name: str, mix: list[str]) -> Case:

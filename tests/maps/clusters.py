@@ -118,6 +118,7 @@ def test_full_target(fixture: MapFixture) -> None:
     for node in (source, target):
         node.order("CLUSTER", "SETSLOT", SLOT, "STABLE")
     new.ok("FLUSHALL")
+    source.order("CLUSTER", "SETSLOT", SLOT, "NODE", source.id)
     fill(old, f"queue:{TAG}", 100)
     begin_atomic(source, target)
     until("the migration has ended", lambda: is_idle(source) and is_idle(target))

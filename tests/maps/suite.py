@@ -8,12 +8,12 @@ from tests.harness import Runner, Suite
 from tests.harness.fixtures.maps import MapFixture
 from tests.harness.runner import named, positive, tests_in, with_seeds
 
-from . import (application, clusters, field_counts, library_changes, lifetimes, options, replicas, restarts, rights,
-               room, script_floods, scripts, switches, ttl_origin, waiting, walks, ways, where)
+from . import (application, clusters, defaults, field_counts, library_changes, lifetimes, options, replicas, restarts,
+               rights, room, script_floods, scripts, switches, ttl_origin, waiting, walks, ways, where)
 
 SCENARIOS = tests_in(ways, waiting, rights, lifetimes, restarts, switches, replicas, clusters, options, walks,
                      application, library_changes, ttl_origin, room, where,
-                     field_counts, scripts) | named([switches.random_switches, *script_floods.JUDGES])
+                     field_counts, scripts, defaults) | named([switches.random_switches, *script_floods.JUDGES])
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--rounds 2", seconds=30, sanitizers=("asan",))
 
 

@@ -116,7 +116,7 @@ def test_cluster_commands(fixture: SearchFixture) -> None:
     assert other.call("FT.SEARCH", "i", "*", "INKEYS", 2, MOVING[0], large, "RETURN", 1, "large")[2][1] == large
     one.ok("FT.DROPINDEX i DD")
     script(other, f"DBSIZE -> 0 \n FT._LIST -> [] \n {CREATE} -> OK \n FLUSHALL -> OK")
-    script(one, f"DBSIZE -> 0 \n FT._LIST -> [] \n {CREATE} -> OK")
+    script(one, f"DBSIZE -> 0 \n FLUSHALL -> OK \n FT._LIST -> [] \n {CREATE} -> OK")
 
 
 def test_cluster_definitions_at_once(fixture: SearchFixture) -> None:

@@ -9,12 +9,12 @@ from tests.harness import Runner, Suite
 from tests.harness.runner import positive, tests_in, with_seeds
 from tests.harness.suites import SANITIZERS
 
-from . import (aggregations, caches, clients, close_vectors, clusters, compatibility, definitions, growth, limits,
-               migrations, model, profiles, query_memory, rebuilds, releases, scores, search_box, texts)
+from . import (aggregations, caches, clients, close_vectors, clusters, compatibility, defaults, definitions, growth,
+               limits, migrations, model, profiles, query_memory, rebuilds, releases, scores, search_box, texts)
 from .fixture import SearchFixture
 
 SCENARIOS = tests_in(clusters, model, limits, clients, caches, definitions, aggregations, query_memory, compatibility,
-                     close_vectors, texts, growth, scores, profiles, search_box, rebuilds, migrations, releases)
+                     close_vectors, texts, growth, scores, profiles, search_box, rebuilds, migrations, releases, defaults)
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=12, sanitizers=SANITIZERS,
               long_options="--rounds 30 --laps 5 --writes 2000")
 

@@ -71,8 +71,8 @@ def open_slots(node: Node) -> dict[int, str]:
 
 
 def finish_open_slots(grid: Grid) -> None:
-    """Goes on with the migrations that a fault has interrupted. `redis-cli --cluster fix` is no use under load: it
-    closes a slot before it moves the keys."""
+    """Goes on with the migrations that a fault has interrupted. Unlike `redis-cli --cluster fix`, it knows which
+    node served a key that both have."""
     def are_closed() -> bool:
         grid.settle()
         grid.regroup()

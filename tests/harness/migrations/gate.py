@@ -29,9 +29,13 @@ class Gate:
 
     def close_at(self, step: str) -> None:
         """The next `CLUSTER SYNCSLOTS step` in either direction stays here, with all that follows it."""
+        self.close_before(b"$9\r\nSYNCSLOTS\r\n$%d\r\n%s\r\n" % (len(step), step.encode()))
+
+    def close_before(self, text: bytes) -> None:
+        """The same for the next occurrence of these bytes."""
         with self.relay.lock:
             self.tails.clear()
-            self.step = b"$9\r\nSYNCSLOTS\r\n$%d\r\n%s\r\n" % (len(step), step.encode())
+            self.step = text
 
     def wait(self) -> None:
         until(f"the migration has come to {self.step!r}", lambda: self.held)

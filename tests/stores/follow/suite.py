@@ -11,12 +11,12 @@ from tests.harness.fixtures.follow import FollowFixture
 from tests.harness.runner import named, positive, tests_in
 from tests.harness.suites import SANITIZERS
 
-from . import clients, databases, filled, many_maps, mirror_setup, nodes, rules, written
+from . import clients, databases, defaults, filled, many_maps, mirror_setup, nodes, rules, written
 from .judge.trial import NODE_TIMEOUT_MS, judge, judge_can_fail
 from .model import model
 
 SCENARIOS = named([judge, judge_can_fail, model])
-SCENARIOS |= tests_in(rules, written, filled, nodes, databases, many_maps, mirror_setup, clients)
+SCENARIOS |= tests_in(rules, written, filled, nodes, databases, many_maps, mirror_setup, clients, defaults)
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, options="--seed 1", seconds=30, sanitizers=SANITIZERS, packages="check npm",
               long_options="--seconds 1800 --events 3")
 

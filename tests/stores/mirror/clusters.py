@@ -8,6 +8,7 @@ from tests.harness.fixtures.databases import Table
 from tests.harness.fixtures.maps import DURABLE
 from tests.harness.fixtures.stores import MAP, StoreNode, map_of
 from tests.harness.resp import is_error
+from tests.harness.slots import slot_of
 from tests.harness.stores import signalled, store_programs
 from tests.harness.values import await_sync
 
@@ -196,11 +197,14 @@ def test_master_without_mirror(fixture: MirrorFixture) -> None:
     one, other = two_mirrors(fixture)
     other.order("MAP.SET", MAP, "mirror", "no")
     await_mismatch(one, other)
+    key = max((f"m:{row}" for row in range(1, ROWS)), key=slot_of)
+    until("its keys are refused", lambda: is_error(other.ask("EXISTS", key), f"STORE map '{MAP}' lacks mirror"))
     other.order("MAP.SET", MAP, "mirror", "yes")
     assert ask(one, *COUNT.split()) == [ROWS]
     assert other.ask("MAP.DEL", MAP) == 1
     await_mismatch(one, other)
-    one.order("MAP.SET", MAP, "mirror", "no")
+    one.order("MAP.SET", MAP, "mirror", "no", "follow", "no")
+    until("the other master knows that", lambda: not is_error(other.ask(*COUNT.split())))
     for node in (one, other):
         assert count_in(ask(node, *COUNT.split())) <= ROWS  # An index of a cache has only the keys in memory.
 
