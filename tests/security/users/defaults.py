@@ -17,9 +17,9 @@ def command_line(pid: int) -> str:
 
 def test_process_list_of_a_server(fixture: Fixture) -> None:
     """the process list shows no secret, however its flag is written, and the flags still count"""
-    flags = ["--requirepass", "--hush-1", "--MasterAuth=hush-2", "--tls-client-key-file-pass hush-3", "--timeout", "777",
-             "--tls-key-file-pass", "hush-4", "--user", "app", "on", ">hush-5", f"#{HASH}", "+@all",
-             "--rename-command", "keys", "hush-6", "--primaryauth", "hush-7",
+    flags = ["--requirepass", "--hush-1", "--MasterAuth=hush-2", "--tls-client-key-file-pass hush-3",
+             "--timeout", "777", "--tls-key-file-pass", "hush-4", "--user", "app", "on", ">hush-5",
+             f"#{HASH}", "+@all", "--rename-command", "keys", "hush-6", "--primaryauth", "hush-7",
              "--map", "m:*", "store", f"unix:{fixture.folder}/hush-8"]
     with fixture.running(flags) as server:
         shown = command_line(server.pid)
