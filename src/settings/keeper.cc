@@ -311,6 +311,10 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
   SettingsDraft draft = ledger_.draft_now();
   const SettingValues in_force = values_of(draft.options, draft.users);
   SettingValues edits = edits_to_apply(adopted, *newer, in_force, ledger_.values_under(*newer));
+  // The AOF turns keep-settings on at once, so that needs no restart.
+  if (const SettingName keeps{SettingKind::kOption, "keep-settings"};
+      !newer->entry(keeps) && !adopted.entry(keeps) && value_in(edits, keeps) == "yes")
+    edits.erase(keeps);
   ReloadReport report = sort_edits(edits, in_force);
   if (newer->renames != adopted.renames) report.needs_restart.emplace_back("rename-command");
 

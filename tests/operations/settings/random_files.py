@@ -2,8 +2,10 @@
 from __future__ import annotations
 
 import json
+import os
 import random
 import re
+import shutil
 from typing import Any, NamedTuple
 
 from tests.harness import manual
@@ -20,11 +22,12 @@ OPTIONS: dict[str, tuple[Any, ...]] = {
     "hash-max-listpack-entries": (0, 512), "latency-tracking": YES_OR_NO, "acl-pubsub-default": ("allchannels",),
     "masterauth": ("one", "two words"), "dbfilename": ("other.rdb",), "activedefrag": YES_OR_NO,
     "min-replicas-to-write": (0, 1), "warm-restart": ("5m", "none"), "proto-max-bulk-len": ("2mb",),
-    "databases": (4, 16), "tcp-backlog": (100, 511), "keep-settings": YES_OR_NO}  # These three need a restart.
+    "databases": (4, 16), "tcp-backlog": (100, 511)}  # These two need a restart.
 RULES = ("on", "off", ">one", ">two", "nopass", "~app:*", "allchannels", "+@read", "+@all", "-keys", "(+get ~x)")
 FIELDS = {"ttl": ("5m", "1h"), "max-size": ("1000", "2mb"), "max-idle": ("10m",)}
-# Each server has its own port and directory. The others are second names of OPTIONS.
-IGNORED = {"port", "dir", "primaryauth", "min-slaves-to-write", "hash-max-ziplist-entries",
+# Each server has its own port and directory, and keeps settings once it has had the AOF. The others are second names of
+# OPTIONS.
+IGNORED = {"port", "dir", "keep-settings", "primaryauth", "min-slaves-to-write", "hash-max-ziplist-entries",
            "commandlog-slow-execution-max-len"}
 
 
@@ -91,9 +94,12 @@ def test_random_files(fixture: Settings) -> None:
             assert settings_of(reloaded) == before
             applied, needs_restart = reloaded.reload(text_of(file))
             control.write(text_of(file))
+            control.kill()
+            shutil.rmtree(control.folder)  # An AOF of its last run would imply appendonly.
+            os.mkdir(control.folder)
             control.restart()
             after = settings_of(reloaded)
-            assert differences(after, settings_of(control)) == set(needs_restart), file
+            assert differences(after, settings_of(control)) == set(needs_restart) - IGNORED, file
             assert differences(before, after) == set(applied), file
             if choose.random() < 0.3:
                 reloaded, control = control, reloaded
