@@ -292,7 +292,8 @@ compat:         ## Valkey's test suite, real clients, Prometheus, a browser; UNI
 
 # Each entry is a suite with those of its scenarios that run the last release beside this server.
 UPGRADES = "archive upgrade" "backups upgrade upgrade_no_log record_of_old_release" "compaction upgrade rollback" \
-  "failover upgrade upgrade_to_a_secret upgrade_implies_master_port" \
+  "failover upgrade upgrade_to_a_secret upgrade_implies_master_port upgrade_to_shared_settings \
+  upgrade_of_sharing_group" \
   "listpacks earlier_release" "losses upgrade" "maps origin_at_replicas" \
   "search aggregations_beside_previous_release synonyms_beside_previous_release" \
   "stores released_version_sqlite half_upgraded_postgres half_upgraded_mysql prices_after_upgrade_sqlite \
