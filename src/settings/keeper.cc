@@ -74,6 +74,8 @@ void leave_to_rules(const Options& running, const Configuration& adopted,
                     const Configuration& newer, const SettingValues& edits, SettingValues& changes,
                     ReloadReport& report) {
   for (const auto& [name, value] : edits) {
+    // A new line counts even if it has the implied value, since the same reload may change that.
+    if (adopted.implies(name) && newer.entry(name)) changes[name] = value;
     if (!newer.implies(name)) continue;
     if (adopted.entry(name)) {
       changes[name] = std::nullopt;
