@@ -74,6 +74,9 @@ class Cluster {
   // REQUIRES: the caller holds all shards, and `effects` records their changes.
   virtual Answer carry_out(AdminRequest request, Effects* effects) = 0;
 
+  // This node's maps have changed. The caller may hold shards.
+  virtual void set_followed_maps(std::vector<FollowedMap>) {}
+
   // A message for the subscribers of all other nodes, or of those in this node's replica set.
   virtual void publish(bool is_sharded, Bytes channel, Bytes message) = 0;
 

@@ -15,7 +15,9 @@
 #include "keyspace/eviction/evictor.h"
 #include "keyspace/maps/shard_maps.h"
 #include "resp/request_encoder.h"
+#include "server_state/cluster.h"
 #include "server_state/compression.h"
+#include "server_state/lacked_maps.h"
 #include "server_state/memory_curves.h"
 #include "server_state/server.h"
 #include "server_state/stores.h"
@@ -193,6 +195,8 @@ void Maps::follow(const Options& options) {
   });
   install(after);
   server_.stores.follow(options);
+  if (server_.cluster.shows_slots())
+    server_.cluster.cluster->set_followed_maps(followed_maps_of(options));
   for_maps(after->sets().all & ~before->sets().all,
            [&](MapNumber map) { refusals_[map].store(0); });
   warned_of_ttl_.fetch_and(after->sets().all);

@@ -202,6 +202,10 @@ void BusThread::follow_options(const Options& after) {
   post_call([this, rules = link_rules_of(after)] { sockets_.set_rules(rules); });
 }
 
+void BusThread::set_followed_maps(std::vector<FollowedMap> maps) {
+  if (state_.set_followed_maps(std::move(maps))) nudge();
+}
+
 void BusThread::submit(AdminRequest request, Done done) {
   post_job([this, request = std::move(request), done = std::move(done)](Effects* effects) {
     begin_request(request, done, effects);

@@ -106,6 +106,14 @@ void SharedState::set_settings(const BusSettings& settings) {
   step_settings();
 }
 
+bool SharedState::set_followed_maps(std::vector<FollowedMap> maps) {
+  const MutexLock lock(mutex_);
+  if (maps == settings_.followed_maps) return false;
+  settings_.followed_maps = std::move(maps);
+  step_settings();
+  return true;
+}
+
 void SharedState::change_faults(const std::function<void(BusFaults&)>& change) {
   const MutexLock lock(mutex_);
   change(faults_);
