@@ -56,7 +56,8 @@ class Link : public BlockingLink {
 // Parses the URL of this flag. If it has no password, it gets that of REDISCLI_AUTH.
 Result<ServerUrl> url_of_flag(Bytes text, const std::string& flag);
 
-// Returns the TLS settings for links to this URL, or nullptr for redis://. The links verify the host's name.
+// Returns the TLS settings for links to this URL, or nullptr for redis://. The links verify the
+// host's name.
 Result<std::shared_ptr<const TlsContext>> tls_of(const ServerUrl& url, const CommandLine& line);
 
 // Splits a text such as "a=1,b=2", or the lines of INFO.

@@ -122,8 +122,7 @@ std::string reference_toml() {
       "# redis.conf files, command-line flags and CONFIG GET use the same names without the table: "
       "--port 7000.\n"
       "# A flag overrides the file. An option that others can imply is a comment here, since its "
-      "line "
-      "would win.\n";
+      "line would win.\n";
   Bytes table;
   std::string doc;
   for (const Option& option : option_table()) {

@@ -49,9 +49,8 @@ Status check_member_has_its_log(const Options& options) {
     return Ok{};
   return Error{formatted(
       "this member has {0} in place of its AOF. If the data were restored, its failover group "
-      "would "
-      "replace them: stop all members, empty their directories including {1}, and restore one "
-      "member. To get the group's data instead, move {0} away",
+      "would replace them: stop all members, empty their directories including {1}, and restore "
+      "one member. To get the group's data instead, move {0} away",
       options.dbfilename, options.cluster_config_file)};
 }
 

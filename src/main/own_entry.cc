@@ -21,7 +21,7 @@ namespace {
 
 struct LocalEntry {
   Seed entry;
-  std::vector<std::string> addresses;  // Those of its host at which this server can listen.
+  std::vector<std::string> addresses;  // This server can listen at these of its host.
 };
 
 struct EntrySearch {

@@ -34,8 +34,8 @@ struct PeerView {
   bool implies_master_port = false;  // Its options do not name that port, so nobody judges it.
   bool is_in_sync = false;  // It is the master, or is caught up and in the in-sync replica set.
   bool has_link = false;    // It is a replica, and its replication link is up.
-  // It runs 0.7.0, which takes no proof of the password for replication. It has said so on a link of
-  // the bus that is still open, so it knows the password already.
+  // It runs 0.7.0, which takes no proof of the password for replication. It has said so on a link
+  // of the bus that is still open, so it knows the password already.
   bool needs_plain_password = false;
   uint64_t offset = 0;    // its replication offset, which may be a quarter of a second old
   int64_t silent_ms = 0;  // time since its last answer

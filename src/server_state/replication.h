@@ -177,7 +177,7 @@ struct ReplicationState {
   // The replica has no link to its master, and replica-serve-stale-data is no.
   std::atomic<bool> refuses_stale{false};
   // It rises whenever a replayed JSON command of Redis may have another result here.
-  std::atomic<uint64_t> json_doubts{0};
+  std::atomic<uint64_t> unsure_json_commands{0};
   ReplicationCounts counts;
 
   // Whether this replica's data may differ from its master's, so that only FORCE promotes it.

@@ -69,7 +69,8 @@ SettingsRecords settings_records_of_log(const std::string& log) {
 
 }  // namespace
 
-// The settings are read again under the shard, so that two threads cannot write an older state last.
+// The settings are read again under the shard, so that two threads cannot write an older state
+// last.
 bool write_settings_into_data(Server& server, const std::function<KeptSettings()>& kept_now,
                               bool waits) {
   if (settings_records_in(server) == settings_records_for(server, kept_now(), waits)) return true;

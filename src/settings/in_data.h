@@ -1,7 +1,7 @@
 // What the data say of the kept settings. A master writes two replica set records, which reach the
 // AOF, backups, the archive, dumps and replicas:
 //
-//   settings        their version. Outside of a group, a change of options or maps alone writes none.
+//   settings        their version. Outside a group, a change of options or maps alone writes none.
 //   settings-copy   "users" or "no users": whether commands have changed any. With
 //                   settings-in-backups it is the text of the users, maps and shared options.
 #pragma once

@@ -69,7 +69,8 @@ ReloadReport sort_edits(SettingValues& edits, const SettingValues& in_force) {
   return report;
 }
 
-// An option without a line follows the others by itself, so a reload must not make it a written one.
+// An option without a line follows the others by itself, so a reload must not make it a written
+// one.
 void leave_to_rules(const Options& running, const Configuration& adopted,
                     const Configuration& newer, const SettingValues& edits, SettingValues& changes,
                     ReloadReport& report) {

@@ -330,7 +330,8 @@ void Ledger::apply_pending() {
 
 // ---- Upkeep
 
-// The file moves with the data to another `dir`. Returns true if the member's own login has changed.
+// The file moves with the data to another `dir`. Returns true if the member's own login has
+// changed.
 bool Ledger::follow_options() {
   const OptionsReadGuard reads(server_.options, PublishedOptions::Other::kSettings);
   const Options& options = server_.options.current();

@@ -94,8 +94,8 @@ class Ledger {
     // The step fails and changes nothing. Shared changes and CONFIG FORGET use this rule. It is the
     // only rule under which commit_step() itself applies LedgerStep::changes to the server.
     kAllOrNothing,
-    // The state changes anyway, and retry() saves it later. This is for changes that are in force or
-    // decided already, since a full disk must not keep a revoked password valid.
+    // The state changes anyway, and retry() saves it later. This is for changes that are in force
+    // or decided already, since a full disk must not keep a revoked password valid.
     kBestEffort,
   };
 

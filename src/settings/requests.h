@@ -15,8 +15,8 @@ inline bool keeps_settings(const Server& server) {
 }
 
 // Whether a failover group shares this server's settings. A command that changes a user, a map or a
-// shared option then takes no shard, and calls share_change(). Otherwise it makes the change itself,
-// and calls keep_in_force().
+// shared option then takes no shard, and calls share_change(). Otherwise it makes the change
+// itself, and calls keep_in_force().
 inline bool shares_settings(const Server& server) {
   return keeps_settings(server) && server.cluster.group != nullptr;
 }
@@ -31,8 +31,8 @@ using SettingsJob =
     std::function<Result<DeferredReply::Write>(SettingsKeeper&, const SettingsAsker&)>;
 void defer_to_keeper(Context& cx, Args args, SettingsJob job);
 
-// Lets the keeper's thread apply a change of settings, save it, and send it to the group. Afterwards
-// `then` writes the reply, which by default is OK. REQUIRES: keeps_settings()
+// Lets the keeper's thread apply a change of settings, save it, and send it to the group.
+// Afterwards `then` writes the reply, which by default is OK. REQUIRES: keeps_settings()
 void share_change(Context& cx, Args args, SettingsKeeper::Edit edit,
                   DeferredReply::Write then = {});
 

@@ -14,7 +14,8 @@ from . import (aggregations, caches, clients, close_vectors, clusters, compatibi
 from .fixture import SearchFixture
 
 SCENARIOS = tests_in(clusters, model, limits, clients, caches, definitions, aggregations, query_memory, compatibility,
-                     close_vectors, texts, growth, scores, profiles, search_box, rebuilds, migrations, releases, defaults)
+                     close_vectors, texts, growth, scores, profiles, search_box, rebuilds, migrations, releases,
+                     defaults)
 SUITE = Suite(__doc__, SCENARIOS, jobs=3, seconds=12, sanitizers=SANITIZERS,
               long_options="--rounds 30 --laps 5 --writes 2000")
 

@@ -43,18 +43,20 @@ void submit_to_bus(Context& cx, Args args, AdminRequest request) {
   const bool is_recorded = changes_slot_record(request) && cx.server.backups.gates_replies.load();
   const auto* const set = std::get_if<admin_request::SetSlot>(&request);
   const std::optional<uint16_t> slot = set != nullptr ? std::optional(set->slot) : std::nullopt;
-  cluster.submit(
-      std::move(request), [=, &state = cx.server.cluster](const Cluster::Answer& answer) {
-        const auto post_reply = [=] {
-          deferred->post([=](Reply& reply) {
-            if (is_recorded && !answer.is_error)
-              need_all_changes(deferred->session(), deferred->home().server);
-            reply_answer(reply, answer);
-          });
-        };
-        // A slot that no other node has keys of is fully served when the operator gets this reply.
-        slot&& state.slots.is_split(*slot) ? state.migrator->after_looks(post_reply) : post_reply();
-      });
+  cluster.submit(std::move(request),
+                 [=, &state = cx.server.cluster](const Cluster::Answer& answer) {
+                   const auto post_reply = [=] {
+                     deferred->post([=](Reply& reply) {
+                       if (is_recorded && !answer.is_error)
+                         need_all_changes(deferred->session(), deferred->home().server);
+                       reply_answer(reply, answer);
+                     });
+                   };
+                   // A slot that no other node has keys of is fully served when the operator gets this reply.
+                   if (slot && state.slots.is_split(*slot))
+                     return state.migrator->after_looks(post_reply);
+                   post_reply();
+                 });
 }
 
 namespace {

@@ -49,7 +49,7 @@ void JsonCall::refuse_kind(json::Kind wanted, json::Node found) {
 }
 
 void JsonCall::note_doubt() {
-  if (cx.spec.flags & kWrite) cx.server.replication.json_doubts.fetch_add(1);
+  if (cx.spec.flags & kWrite) cx.server.replication.unsure_json_commands.fetch_add(1);
 }
 
 // ---- arguments

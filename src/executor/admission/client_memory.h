@@ -53,7 +53,7 @@ class StalledClients {
   void tick(Server& server);  // about ten times a second
 
  private:
-  std::map<uint64_t, uint64_t> sent_bytes_;  // of each client that was owed much at the last tick
+  std::map<uint64_t, uint64_t> sent_bytes_;  // by client, if it was owed much at the last tick
 };
 
 }  // namespace cobnut

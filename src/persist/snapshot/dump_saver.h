@@ -50,8 +50,8 @@ class DumpSaver final : public Saver {
   std::shared_ptr<SyncSnapshot> begin_snapshot(const SyncSnapshot::Request& order);
   // The dump has all keys as they are now, and becomes dump.rdb. REQUIRES: all shards are held.
   Status adopt(StagedDump& dump);
-  // Whether dump.rdb is the file that this run has loaded or written. It cancels BGSAVE, so that the
-  // answer lasts. REQUIRES: all shards are held, as for the next one.
+  // Whether dump.rdb is the file that this run has loaded or written. It cancels BGSAVE, so that
+  // the answer lasts. REQUIRES: all shards are held, as for the next one.
   bool is_dump_own();
   void retire_dump();  // Renames dump.rdb, so that no start loads it.
   // BGSAVE or a snapshot runs. Any thread.
@@ -104,7 +104,7 @@ class DumpSaver final : public Saver {
   std::atomic<bool> checks_stall_{false};  // give_up_if_stalled() is about to be called
   std::atomic<bool> has_unreported_stall_{false};
   std::atomic<bool> retries_{false};    // a BGSAVE was given up, and no other save has begun since
-  std::atomic<uint64_t> own_stamp_{0};  // of the dump.rdb that was last loaded or written
+  std::atomic<uint64_t> own_stamp_{0};  // It marks the dump.rdb last loaded or written.
   std::weak_ptr<SyncSnapshot> sync_snapshot_;  // the last one for replicas
   uint64_t changes_before_ = 0;                // when the snapshot began, like the next four
   std::string path_;

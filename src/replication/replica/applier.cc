@@ -276,10 +276,10 @@ bool Applier::finish_purge(Effects* effects, int64_t until_us) {
 }
 
 void Applier::repeat(std::span<const Bytes> argv, Effects* effects, bool gives_map_ttl) {
-  const uint64_t json_doubts = server_.replication.json_doubts.load();
+  const uint64_t unsure_json_commands = server_.replication.unsure_json_commands.load();
   Result<std::string> ran = gives_map_ttl ? replay_.run_with_map_ttl(argv, db_, effects)
                                           : replay_.run_request(argv, db_, effects);
-  if (server_.replication.json_doubts.load() != json_doubts) note_doubt(argv[0]);
+  if (server_.replication.unsure_json_commands.load() != unsure_json_commands) note_doubt(argv[0]);
   if (!ran.ok()) return failed(argv, "-ERR " + ran.error());
   if (ran->empty()) return flush_log().add_from_master(argv, db_);
   if (tier_ == nullptr || !ran->starts_with("-TIER ")) return failed(argv, *ran);

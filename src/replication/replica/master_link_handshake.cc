@@ -197,8 +197,8 @@ void MasterLink::psync_answered(const std::string& line) {
 
 // ---- the login of a node (server_state/node_login.h)
 
-// A plain replica follows a server outside of its group, which takes only AUTH. A member greets even
-// without a password, because that admits it beyond maxclients (net/spare_connections.h).
+// A plain replica follows a server outside of its group, which takes only AUTH. A member greets
+// even without a password, because that admits it beyond maxclients (net/spare_connections.h).
 void MasterLink::begin_handshake() {
   const bool greets = options_.has_failover_group() || !options_.cluster_secret_file.empty();
   if (master_.id.empty() || !greets) return ask(Stage::kPing);
