@@ -23,7 +23,7 @@ _cobnut_flags="
   --until
   --history
   --shard
-  --exact
+  --inexact
   --as
   --into
   --match
@@ -31,6 +31,7 @@ _cobnut_flags="
   --replace
   --keep-expired
   --rate
+  --tls-host-name
   --dry-run
   --print-reference-config
   --bind
@@ -130,6 +131,8 @@ _cobnut_flags="
   --dir
   --keep-settings
   --load-kept-settings
+  --settings-in-backups
+  --restored-users
   --slowlog-log-slower-than
   --commandlog-execution-slower-than
   --slowlog-max-len
@@ -500,6 +503,8 @@ _cobnut() {
     --supervised) words="no auto systemd" ;;
     --keep-settings) words="yes no" ;;
     --load-kept-settings) words="yes no" ;;
+    --settings-in-backups) words="yes no" ;;
+    --restored-users) words="kept configured" ;;
     --slowlog-log-slower-than) words="10000" ;;
     --commandlog-execution-slower-than) words="10000" ;;
     --slowlog-max-len) words="128" ;;
@@ -539,7 +544,7 @@ _cobnut() {
     --min-backup-count) words="-1" ;;
     --async-backup-count) words="0" ;;
     --fail-on-indeterminate) words="yes no" ;;
-    --pops-wait-for-backups) words="yes no" ;;
+    --pops-wait-for-backups) words="auto yes no" ;;
     --failover-after) words="0" ;;
     --repl-timeout) words="60" ;;
     --repl-ping-replica-period) words="10" ;;
