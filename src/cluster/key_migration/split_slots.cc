@@ -101,7 +101,8 @@ Result<bool> SplitSlots::peer_has_keys(uint16_t slot, Split split) {
   });
   const std::shared_ptr<const ClusterView> view = server_.cluster.cluster->view();
   const NodeView* const peer = view->find(split.peer);
-  if (!matters || peer == nullptr) return false;
+  // A replica of this node would list this node's own keys.
+  if (!matters || peer == nullptr || peer->master_id == view->myself().id) return false;
   if (peer->has(node_flag::kSuspected | node_flag::kFailed | node_flag::kNoAddress))
     return Error{"it is unreachable"};
   split.to.host = peer->ip;

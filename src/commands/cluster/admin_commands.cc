@@ -52,7 +52,7 @@ void submit_to_bus(Context& cx, Args args, AdminRequest request) {
                        reply_answer(reply, answer);
                      });
                    };
-                   // A slot that no other node has keys of is fully served when the operator gets this reply.
+                   // If no other node has keys of the slot, it is fully served before the reply.
                    if (slot && state.slots.is_split(*slot))
                      return state.migrator->after_looks(post_reply);
                    post_reply();
