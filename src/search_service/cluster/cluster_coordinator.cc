@@ -101,7 +101,7 @@ void ClusterCoordinator::pull_catalog() {
   const std::shared_ptr<const ClusterView> view = task_.server.cluster.cluster->view();
   const int64_t began_ms = monotonic_clock_ms();
   retry([&] { return level_catalogs(NodeRequest::Kind::kMerge); });
-  task_.indexes.pulled_ms.store(began_ms);
+  if (task_.ok()) task_.indexes.pulled_ms.store(began_ms);
   const bool stays_level = task_.ok() && !view->myself().slots.empty();
   task_.indexes.pulled_epoch.store(stays_level ? view->current_epoch : UINT64_MAX);
 }
@@ -116,6 +116,7 @@ bool ClusterCoordinator::may_be_behind() const {
   return view->myself().slots.empty() || task_.indexes.pulled_epoch.load() != view->current_epoch;
 }
 
+// A mark was made beside other masters, so it says nothing if they have left since.
 bool were_all_flushed(const Masters::Answers& answers) {
   int64_t youngest_ms = INT64_MAX, oldest_ms = 0;
   for (const NodeAnswer& answer : answers) {
@@ -124,7 +125,7 @@ bool were_all_flushed(const Masters::Answers& answers) {
     youngest_ms = std::min(youngest_ms, age_ms);
     oldest_ms = std::max(oldest_ms, age_ms);
   }
-  return !answers.empty() && oldest_ms - youngest_ms <= FlushMark::kSpanMs;
+  return answers.size() > 1 && oldest_ms - youngest_ms <= FlushMark::kSpanMs;
 }
 
 // Every node makes the same tombstones, and any later change of an index outranks them (X15).

@@ -61,7 +61,10 @@ void compare_entries(SearchTask& task, const NodeRequest& request, NodeAnswer& a
     if (task.step()) entries.erase(hash);
   }
   for (auto& [hash, entry] : entries) answer.entries.push_back(std::move(entry));
-  if (const std::optional<int64_t> flushed_ms = task.indexes.flush_mark.flushed_ms(answer.digest))
+  // If the indexes have outlived a pull after the span, some master was not flushed. They must stay
+  // when that master leaves.
+  const std::optional<int64_t> flushed_ms = task.indexes.flush_mark.flushed_ms(answer.digest);
+  if (flushed_ms && task.indexes.pulled_ms.load() <= *flushed_ms + FlushMark::kSpanMs)
     answer.tags = {std::to_string(monotonic_clock_ms() - *flushed_ms)};
 }
 
