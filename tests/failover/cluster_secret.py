@@ -77,7 +77,7 @@ def test_secret_outlives_users(group: Group) -> None:
         member.start()
     master = group.await_whole()
     assert replica_users(master) == ["(node)"] * 2
-    master.order("ACL", "SETUSER", "default", "-psync", "-replconf")
+    group.share("ACL", "SETUSER", "default", "-psync", "-replconf")
     assert "reserved" in reply_of(master, "ACL", "SETUSER", "(node)", "off")
     group.replicas()[0].restart()
     assert group.await_whole() is master

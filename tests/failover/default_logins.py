@@ -83,11 +83,16 @@ def test_listener_gets_no_password(group: Group) -> None:
         heard: list[bytes] = []
         until("a replica sends a proof", lambda: heard.extend(overhear(listener, challenge)) or b"PASSWORD" in heard)
     master.start()
-    master.await_listening()
-    for member in (master, replica):
-        with Client(member.port) as client:
+
+    def refuses_proof(member: Member) -> bool:
+        """False: it does not listen yet, or has closed its clients for a new master."""
+        with contextlib.suppress(ConnectionError), Client(member.port) as client:
             client.call(*GREETING)
             assert resp.is_error(client.call(*heard[-6:]), "WRONGPASS")
+            return True
+        return False
+
+    until("both members refuse that proof", lambda: refuses_proof(master) and refuses_proof(replica))
 
 
 def test_proof_of_a_password(group: Group) -> None:

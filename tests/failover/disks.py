@@ -96,7 +96,7 @@ def test_hung_disk_killed(group: Group) -> None:
 
 def check_slow_syncs(group: Group, hits_master: bool) -> None:
     disks = form_with_disks(group, PATIENT_MS)
-    group.order("CONFIG", "SET", "appendfsync", "always")
+    group.share("CONFIG", "SET", "appendfsync", "always")
     group.order("SET", "key", "synced")
     master = group.await_whole()
     with master.connect(WAIT_SECONDS) as writer:

@@ -7,7 +7,7 @@ WARNING = "written to the AOF although persistence is off"
 def test_map_without_persistence(group: Group) -> None:
     """a map with persistence no is accepted with a warning, and its keys survive a kill of all members"""
     members = group.form(flags=["--map", "page:* persistence no"], timeout_ms=PATIENT_MS)
-    group.order("MAP.SET", "late:*", "persistence", "no")
+    group.share("MAP.SET", "late:*", "persistence", "no")
     for member in members:
         member.await_log(f"map 'page:*': its keys are {WARNING}")
         member.await_log(f"map 'late:*': its keys are {WARNING}")

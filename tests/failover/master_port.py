@@ -128,7 +128,7 @@ def test_forwarding(group: Group) -> None:
     replica = next(member for member in members[:2] if member is not master)
     check_slow_reader(master, replica)
 
-    master.order("CONFIG", "SET", "busy-reply-threshold", 10)
+    group.share("CONFIG", "SET", "busy-reply-threshold", 10)
     with replica.connect(WAIT_SECONDS) as script, replica.connect(WAIT_SECONDS) as operator:
         script.send_requests([["EVAL_RO", "while true do end", 0]])
         until("the replica is busy", lambda: resp.is_error(operator.call("PING"), "BUSY"))

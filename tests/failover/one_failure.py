@@ -161,7 +161,7 @@ def test_endless_script_gives_way(group: Group) -> None:
     group.form(timeout_ms=PATIENT_MS)
     group.order("SET", "key", "acknowledged")
     master = await_spare(group)
-    master.order("CONFIG", "SET", "failover-on-busy", "500ms")
+    group.share("CONFIG", "SET", "failover-on-busy", "500ms")
     with master.connect() as client:
         client.send_requests([["EVAL", ENDLESS_SCRIPT, 1, "key"]])
         judge(group, master, b"acknowledged")

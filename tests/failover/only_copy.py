@@ -6,6 +6,8 @@ import shutil
 from tests.harness import until
 from tests.harness.failover_group import PATIENT_MS, Group, Member
 
+from .upgrades import await_redundancy
+
 HANDOVER = ["--cluster-manual-failover-timeout", str(PATIENT_MS)]
 
 
@@ -59,6 +61,7 @@ def test_restored_dump_stops_member(group: Group) -> None:
     dump = shutil.move(os.path.join(master.folder, "dump.rdb"), group.folder)
     write_everywhere(group, "later")
     for member in replica, master:
+        await_redundancy(group)
         member.terminate()
         check_refuses_dump(member, dump)
         member.start()

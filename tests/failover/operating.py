@@ -115,7 +115,7 @@ def test_info_and_differences(group: Group) -> None:
 
 def test_master_says_it_is_alone(group: Group) -> None:
     """Beside a member that only votes, a master has no spare. INFO and the probe tell when it goes on alone."""
-    watched = Watched(group, group.timeout_ms, voters=1)
+    watched = Watched(group, PATIENT_MS, voters=1)
     watched.start(*watched.members)
     master = group.await_whole()
 
@@ -125,6 +125,7 @@ def test_master_says_it_is_alone(group: Group) -> None:
 
     until("the master has a backup", lambda: risk() == (None, "0"))
     next(member for member in watched.members[:2] if member is not master).kill()
+    group.ask("SET", "key", "alone")  # The master drops a replica that holds up a write.
     until("the master says that it is alone", lambda: risk() == ("no-backup", "1"))
     watched.await_status(master, "ready")
 

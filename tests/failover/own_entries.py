@@ -15,6 +15,7 @@ from tests.harness.name_server import NameServer
 
 from .names import await_forwarding, start
 from .planned import LONG_WAITS
+from .refusals import reply_of
 from .upgrades import await_redundancy
 
 ON_ONE_HOST = "127.0.0.1:7001 127.0.0.1:7003 127.0.0.1:7005"  # These lists are only checked.
@@ -37,7 +38,7 @@ def check_implied(group: Group, peers: str, flags: str, *wanted: str) -> None:
 
 
 def option_of(member: Member, name: str) -> str:
-    return str(member.ask("CONFIG", "GET", name)[1].decode())
+    return reply_of(member, "CONFIG", "GET", name).removeprefix(f"[{name} ").removesuffix("]")
 
 
 def test_implied_addresses(group: Group) -> None:
@@ -84,7 +85,7 @@ def test_three_lines_on_one_machine(group: Group) -> None:
     text = pathlib.Path(member.file).read_text(encoding="ascii")
     assert "master-port" not in text and "bind" not in text, text
     above = f"{HOST}:{member.master_port}"
-    member.order("CONFIG", "SET", "failover-peers", " ".join([above, *(other.entry for other in others)]))
+    member.configure("failover-peers", " ".join([above, *(other.entry for other in others)]))
     assert (option_of(member, "port"), option_of(member, "master-port")) == (str(member.port), str(member.master_port))
 
 

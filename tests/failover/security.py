@@ -253,7 +253,7 @@ def test_bus_login_of_an_acl_user(group: Group) -> None:
     for user in ("repl", "idle", "nobody"):
         await_answer(group, member, PASSWORD, user, WRONG_PASSWORD)
     link = await_answer(group, member, PASSWORD, "spare")
-    assert group.ask("ACL", "DELUSER", "spare") == 1
+    group.share("ACL", "DELUSER", "spare")
     assert link.read(1) == b""
     group.order("SET", "key", "value")
     check_no_secret_logged(group)

@@ -152,8 +152,9 @@ def test_sentinel_passwords(group: Group) -> None:
     early = sentinel_of(group, members[0])
     assert named_port(early) == group.master().port
     early.expect(f"SENTINEL FAILOVER {MASTER_NAME}", "NOPERM *FAILOVER to the member's own port*")
-    group.order("CONFIG", "SET", "sentinel-requirepass", "other")
+    group.share("CONFIG", "SET", "sentinel-requirepass", "other")
     for member in members:
+        until(f"{member.name} has the password", lambda: member.ask("CONFIG", "GET", "sentinel-requirepass")[1])
         sentinel_of(group, member).expect("SENTINEL MASTERS", "NOAUTH *")
     early.expect(f"SENTINEL FAILOVER {MASTER_NAME}", "NOAUTH *")
     early.expect("AUTH secret", "WRONGPASS *")

@@ -106,8 +106,9 @@ def test_cut_off_turns_away(group: Group) -> None:
 def test_sentinel_users(group: Group) -> None:
     """the member's own users may ask sentinel-port, but may not order a failover, even with the port's password"""
     member = group.form(flags=["--sentinel-requirepass", "word"], password="secret", timeout_ms=PATIENT_MS)[0]
-    group.order("ACL", "SETUSER", "shop", "on", ">word", "~*", "&*", "+@all")
-    group.order("ACL", "SETUSER", "reader", "on", ">other", "+get")
+    group.share("ACL", "SETUSER", "shop", "on", ">word", "~*", "&*", "+@all")
+    group.share("ACL", "SETUSER", "reader", "on", ">other", "+get")
+    until("the member has the users", lambda: b"reader" in member.ask("ACL", "USERS"))
     for login in ("AUTH", "shop", "word"), ("HELLO", "2", "AUTH", "reader", "other"):
         client = sentinel_of(group, member)
         assert not resp.is_error(client.call(*login))
@@ -115,7 +116,8 @@ def test_sentinel_users(group: Group) -> None:
         client.expect(f"SENTINEL FAILOVER {MASTER_NAME}", "NOPERM *")
         assert client.call("SUBSCRIBE", "+switch-master")[0] == b"subscribe"
 
-    group.order("ACL", "SETUSER", "reader", "off")
+    group.share("ACL", "SETUSER", "reader", "off")
+    until("the user is off at the member", lambda: "user reader off" in resp.as_text(member.ask("ACL", "LIST")))
     stranger = sentinel_of(group, member)
     for words in "shop other", "reader other", "nobody word":
         stranger.expect(f"AUTH {words}", "WRONGPASS *")

@@ -6,10 +6,12 @@ import hmac
 import os
 from unittest import SkipTest
 
+from tests.harness import until
 from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.requests import lines, run
 
-from .refusals import await_gauge
+from .planned import LONG_WAITS
+from .refusals import await_gauge, reply_of
 from .shared_settings import admits, await_each, await_equal, give_file, lasting_client
 from .upgrades import make_master, upgrade
 
@@ -18,12 +20,13 @@ INTERN = ["--user", "intern", "on", ">x", "~*", "+@all", "--notify-keyspace-even
 
 def check_successor(group: Group, password: str) -> None:
     group.form(flags=INTERN, password=password)
-    assert group.ask("ACL", "DELUSER", "intern") == 1
-    group.order("MAP.SET", "job:*", "eviction", "none")
-    group.order("CONFIG", "SET", "notify-keyspace-events", "Egx")
+    assert admits(group.master(), "intern", "x")
+    group.share("ACL", "DELUSER", "intern")
+    group.share("MAP.SET", "job:*", "eviction", "none")
+    group.share("CONFIG", "SET", "notify-keyspace-events", "Egx")
     dead = group.kill_master()
+    until("the successor has the option", lambda: group.ask("CONFIG", "GET", "notify-keyspace-events")[1] == b"gxE")
     assert group.ask("MAP.LIST") == [b"job:*"]
-    assert group.ask("CONFIG", "GET", "notify-keyspace-events")[1] == b"gxE"
     assert not admits(group.master(), "intern", "x")
     dead.restart()
     assert not admits(dead, "intern", "x")
@@ -41,10 +44,11 @@ def test_group_with_password_shares(group: Group) -> None:
 
 def test_login_stays_at_each_member(group: Group) -> None:
     """without a secret each member takes and keeps its own step of a rotation, while other changes are shared"""
-    members = group.form(flags=INTERN, password="old", timeout_ms=PATIENT_MS)
+    members = group.form(flags=[*INTERN, *LONG_WAITS], password="old", timeout_ms=PATIENT_MS)
     master, first = await_equal(group), group.replicas()[0]
     first.order("ACL", "SETUSER", "default", ">new")
-    assert group.ask("ACL", "DELUSER", "intern") == 1
+    assert admits(first, "intern", "x")
+    group.share("ACL", "DELUSER", "intern")
     await_each(members, "refuses the user", lambda member: not admits(member, "intern", "x"))
     assert admits(first, "default", "new") and not admits(master, "default", "new")
     for step in lines("ACL SETUSER default >new; CONFIG SET masterauth new; CONFIG SET requirepass new"):
@@ -54,7 +58,7 @@ def test_login_stays_at_each_member(group: Group) -> None:
     first.restart()
     await_gauge(group, "1")
     make_master(group, first)
-    group.order("CONFIG", "SET", "timeout", 200)
+    group.share("CONFIG", "SET", "timeout", 200)
     assert not any(admits(member, "default", "old") for member in members)
 
 
@@ -62,7 +66,7 @@ def test_upgrade_of_sharing_group(group: Group) -> None:
     """a group of --old-binary that shares its settings takes changes at old and new masters during its upgrade"""
     if not group.old_binary:
         raise SkipTest("it needs --old-binary")
-    for member in group.prepare(timeout_ms=PATIENT_MS):
+    for member in group.prepare(flags=LONG_WAITS, timeout_ms=PATIENT_MS):
         member.program = os.path.abspath(group.old_binary)
         give_file(member, "keep-settings yes\n")
         member.start()
@@ -72,9 +76,10 @@ def test_upgrade_of_sharing_group(group: Group) -> None:
         upgrade(group, member)
         for master in (member, group.members[-1]):
             make_master(group, master)
-            users.append(b"user%d" % len(users))
-            group.order("ACL", "SETUSER", users[-1])
-    await_each(group.members, "has all users", lambda member: member.ask("ACL", "USERS") == [b"default", *users])
+            users.append(f"user{len(users)}")
+            group.share("ACL", "SETUSER", users[-1])
+    wanted = f"[default {' '.join(users)}]"
+    await_each(group.members, "has all users", lambda member: reply_of(member, "ACL", "USERS") == wanted)
 
 
 def test_client_cannot_put_settings(group: Group) -> None:

@@ -19,6 +19,7 @@ from tests.harness.marks import sanitized
 from tests.harness.requests import fields_of, fill, lines, names, run
 
 from .cluster_secret import SECRET, save_secrets
+from .planned import LONG_WAITS
 from .refusals import await_gauge, reply_of
 from .upgrades import make_master, upgrade
 
@@ -70,8 +71,15 @@ def lasting_client(group: Group, member: Member) -> Client:
 
 
 def admits(member: Member, user: str, password: str) -> bool:
-    with Client(member.port, member.host) as client:
-        return client.call("AUTH", user, password) == b"OK"
+    """It asks again if the member closes its clients meanwhile."""
+    def is_answered() -> bool:
+        with contextlib.suppress(ConnectionError), Client(member.port, member.host) as client:
+            replies.append(client.call("AUTH", user, password))
+        return bool(replies)
+
+    replies: list[object] = []
+    until(f"{member.name} answers AUTH", is_answered)
+    return replies[0] == b"OK"
 
 
 def await_each(members: Sequence[Member], what: str, holds: Callable[[Member], bool]) -> None:
@@ -312,24 +320,25 @@ def test_rotation_by_the_manual(group: Group) -> None:
 
 def test_settings_need_all_members(group: Group) -> None:
     """shared changes are refused while one member has keep-settings no"""
-    master, _, plain = group.prepare(timeout_ms=PATIENT_MS)
+    master, _, plain = group.prepare(flags=LONG_WAITS, timeout_ms=PATIENT_MS)
     for member in group.members:
         give_file(member, FILE + "keep-settings no\n" * (member is plain))
         member.start()
     make_master(group, master)
-    assert plain.address in reply_of(master, "ACL", "DELUSER", "gone")
+    until("the refusal names that member", lambda: plain.address in reply_of(master, "ACL", "DELUSER", "gone"))
     assert admits(master, "gone", "pw")
     give_file(plain, FILE)
     plain.restart()
     await_equal(group)
-    assert master.ask("ACL", "DELUSER", "gone") == 1
+    group.share("ACL", "DELUSER", "gone")
+    assert not admits(master, "gone", "pw")
 
 
 def test_upgrade_to_shared_settings(group: Group) -> None:
     """members of --old-binary refuse changes from their first upgrade on, and share them after the last one"""
     if not group.old_binary:
         raise SkipTest("it needs --old-binary")
-    for member in group.prepare(timeout_ms=PATIENT_MS):
+    for member in group.prepare(flags=LONG_WAITS, timeout_ms=PATIENT_MS):
         member.program = os.path.abspath(group.old_binary)
         member.start()
     for member in group.members:
@@ -338,9 +347,10 @@ def test_upgrade_to_shared_settings(group: Group) -> None:
         upgrade(group, member)
         make_master(group, member)
         if member is not group.members[-1]:
-            assert "every member supports" in reply_of(member, "ACL", "DELUSER", "gone")
+            until("the master refuses", lambda: "every member supports" in reply_of(member, "ACL", "DELUSER", "gone"))
+    await_equal(group)
     wanted = change(group)
-    assert [settings_of(member) for member in group.members] == [wanted] * 3
+    await_each(group.members, "has the changes", lambda member: settings_of(member) == wanted)
 
 
 def test_voter_shares_settings(group: Group) -> None:

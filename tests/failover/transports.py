@@ -4,7 +4,7 @@ from __future__ import annotations
 import os
 import ssl
 
-from tests.harness import WAIT_SECONDS, Client
+from tests.harness import WAIT_SECONDS, Client, until
 from tests.harness.certificates import Authority
 from tests.harness.failover_group import PATIENT_MS, Group, Member
 from tests.harness.marks import needs, sanitized
@@ -59,6 +59,8 @@ def test_plain_clients(group: Group) -> None:
     for member in group.members:
         for port in member.master_port, member.sentinel_port:
             assert b"PONG" not in answer_to(port, b"PING\r\n")
-    master.order("CONFIG", "SET", "failover-plain-clients", "yes")
+    group.share("CONFIG", "SET", "failover-plain-clients", "yes")
+    until("all members have the option",
+          lambda: all(member.ask("CONFIG", "GET", "failover-plain-clients")[1] == b"yes" for member in group.members))
     check_served(group, master.port, None)
     check_served(group, tls_ports[master], tls)

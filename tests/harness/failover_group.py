@@ -387,6 +387,16 @@ class Group(Fixture):
         reply = self.ask(*words)
         assert reply == b"OK", f"{words}: {reply!r}"
 
+    def share(self, *words: object) -> None:
+        """Changes a shared setting, and repeats that while members stall. One replica may apply it only later."""
+        def is_saved() -> bool:
+            reply = self.ask(*words)
+            is_unsure = resp.is_error(reply, "INDETERMINATE", "ERR settings are shared only once")
+            assert is_unsure or not resp.is_error(reply), f"{words}: {reply!r}"
+            return not is_unsure
+
+        until(f"most members have saved {words}", is_saved)
+
     def describe(self) -> str:
         infos = [f"--- INFO of {member.name}: {member.glance()}" for member in self.present()]
         return "\n".join([super().describe(), *infos])

@@ -209,7 +209,7 @@ def implied_master_port_is_blocked(group: Hosts) -> None:
         for member in members:
             member.start()
         group.await_whole()
-        assert members[0].ask("CONFIG", "GET", "bind")[1].decode() == f"{members[0].host} 127.0.0.1 -::1"
+        assert group.ask("CONFIG", "GET", "bind")[1].decode() in [f"{each.host} 127.0.0.1 -::1" for each in members]
         group.ask("WAIT", 3, 5000)  # There is no third replica, so this outlasts the time in which probes would count.
         group.await_safety()
         group.kill_master()
@@ -231,6 +231,7 @@ def implied_bind_needs_password(group: Hosts) -> None:
 
 def probes_are_no_connections(group: Hosts) -> None:
     """the probes of the ports do not count as connections"""
+    group.share_no_settings()  # The connections that fetch them do count.
     master, _ = form(group, timeout_ms=PATIENT_MS)
     with master.connect() as client:
         def connections() -> bytes:
