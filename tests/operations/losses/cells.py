@@ -49,7 +49,7 @@ def write(nodes: Single, keys: set[bytes]) -> None:
 def check_cell(nodes: Single, cell: Cell) -> None:
     nodes.launch()
     write(nodes, OLD | DELETED)
-    assert nodes.ask("ACL", "SETUSER", "newcomer") == b"OK"
+    until("the user is added", lambda: nodes.ask("ACL", "SETUSER", "newcomer") == b"OK")
     nodes.secure()
     write(nodes, RECENT)
     assert nodes.ask("DEL", *DELETED) in (0, 1)

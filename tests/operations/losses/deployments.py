@@ -64,12 +64,15 @@ class Single(Fixture):
         return fields_of(replies[0]) if replies and isinstance(replies[0], bytes) else {}
 
     def at_master(self, *requests: Sequence[object]) -> tuple[Server, list[Any]]:
-        """Sends the requests behind a write, until a node takes them all. So they may run more than once."""
+        """Sends the requests between two writes, until a node takes them all. So they may run more than once.
+
+        The second write shows that the node has not lost the keys' slot or its role meanwhile.
+        """
         def is_answered() -> bool:
             for node in filter(Server.is_running, self.servers):
-                if self.send(node, mark) == [b"OK"] and (replies := self.send(node, mark, *requests)):
+                if self.send(node, mark) == [b"OK"] and (replies := self.send(node, mark, *requests, mark)):
                     if not any(resp.is_error(reply, *ELSEWHERE) for reply in replies):
-                        found.append((node, replies[1:]))
+                        found.append((node, replies[1:-1]))
                         return True
             return False
 

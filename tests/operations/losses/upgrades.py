@@ -8,11 +8,12 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-from tests.harness import HOST, Server, until
+from tests.harness import HOST, Server, until, within
 
 from .deployments import TAG, Members, Pair, PlainShards, Shards, Single
 
 KEY = TAG + "numbers"
+ATTEMPT_SECONDS = 10  # CLUSTER FAILOVER gives up after half of this
 SAFE = ["appendonly yes", "keep-settings yes", "maxmemory 75%", "maxmemory-clients 10%"]
 
 
@@ -59,17 +60,21 @@ def stop_by_signal(_: Single, node: Server) -> None:
 def stop_in_pair(nodes: Single, node: Server) -> None:
     if is_master(nodes, node):
         other = next(other for other in nodes.servers if other is not node)
-        node.order("FAILOVER")
+        until("the master accepts FAILOVER", lambda: node.ask("FAILOVER") == b"OK")
         until("the replica has taken over", lambda: is_master(nodes, other) and node.is_linked())
         node.flags += ["--replicaof", HOST, str(other.port)]
     node.terminate()
 
 
 def stop_in_plain_cluster(nodes: Single, node: Server) -> None:
+    def is_replaced() -> bool:
+        successor.ask("CLUSTER", "FAILOVER")
+        return within(ATTEMPT_SECONDS, node.is_linked)
+
     if is_master(nodes, node):
         port = nodes.info(node, "replication")["slave0"].split("port=")[1].split(",")[0]
-        next(other for other in nodes.servers if other.port == int(port)).order("CLUSTER", "FAILOVER")
-        until("the replica has taken over", node.is_linked)
+        successor = next(other for other in nodes.servers if other.port == int(port))
+        until("the replica has taken over", is_replaced)
     node.terminate()
 
 

@@ -112,6 +112,7 @@ def test_clients_that_do_not_read(fixture: Fixture) -> None:
                 client.send_requests([request])
             until("the server has dropped the unread replies", lambda: evicted() > before and owed() < 100 * MB)
             server.ask("CLIENT", "KILL", "TYPE", "normal")
+            until("these clients are gone", lambda: server.info("clients")["connected_clients"] == "1")
         reader = fixture.connect(server)
         reader.send_requests([("GET", "string")] * 6)
         assert [len(reader.read()) for _ in range(6)] == [20 * MB] * 6

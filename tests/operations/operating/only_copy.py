@@ -75,7 +75,8 @@ def test_aof_stays_on(fixture: Fixture) -> None:
         restart(server, server.terminate)
         assert server.ask("GET", "order") == b"paid"
         server.order("SET", "order", "sent")
-        server.order("CONFIG", "SET", "slowlog-max-len", 7)
+        server.order("CONFIG", "SET", "slowlog-max-len", 7)  # On a slow disk, the reply comes before the save.
+        until("the option is saved", lambda: "not saved" not in repr(server.ask("CONFIG", "ORIGINS")))
         server.kill()
         make_older(pathlib.Path(server.folder, "log"))  # as after a copy of the directory
         restart(server, server.kill)
@@ -193,7 +194,7 @@ def linked_pair(fixture: Fixture, *flags: object) -> tuple[Server, Server]:
     replica = serve(fixture, "--replicaof", HOST, master.port, *flags)
     with master.connect() as client:
         fill(client, "old:", 100)
-    until("the replica has the keys", lambda: replica.ask("DBSIZE") == 100)
+    until("the replica has the keys", lambda: replica.is_linked() and replica.ask("DBSIZE") == 100)
     return master, replica
 
 

@@ -7,6 +7,8 @@ from tests.harness.failover_group import PATIENT_MS, Group
 from tests.harness.quiet import check_quiet, warnings_in
 from tests.harness.sentinel import follows
 
+HANDOVER_MS = 60_000  # A busy machine may need more than the default, and an attempt that times out warns.
+
 
 def use_and_restart(server: Server) -> None:
     server.order("SET", "key", "value")
@@ -59,8 +61,10 @@ def test_quiet_pair(fixture: Fixture) -> None:
     """a master and its replica log no warning in a restart of the master and in a FAILOVER"""
     patience = ["--repl-timeout", PATIENT_MS // 1000, "--shutdown-timeout", PATIENT_MS // 1000]
     with fixture.running(patience) as master, fixture.running([*patience, "--replicaof", HOST, master.port]) as replica:
-        master.order("SET", "key", "old")
-        until("the replica has the key", lambda: replica.ask("GET", "key") == b"old")
+        # A stop warns of a replica whose sync has not ended in the master's view.
+        with master.connect() as client:
+            client.ok("SET key old")
+            until("the replica has confirmed the key", lambda: client.call("WAIT", 1, 1000) == 1)
         master.terminate()
         master.start()
         master.order("SET", "key", "new")
@@ -75,14 +79,15 @@ def test_quiet_three_lines(fixture: Fixture) -> None:
     group = Group(fixture.binary, fixture.folder)
     fixture.endings.enter_context(group.endings)
     group.servers = fixture.servers
-    first, *others = members = group.prepare_three_lines(timeout_ms=PATIENT_MS)
+    patience = ["--cluster-manual-failover-timeout", HANDOVER_MS]
+    first, *others = members = group.prepare_three_lines(flags=patience, timeout_ms=PATIENT_MS)
     first.start()
     first.await_log(others[0].address)  # It says for whom it waits.
     for member in others:
         member.start()
     group.await_whole()
     assert group.ask("SET", "key", "value") == b"OK"
-    assert group.ask("CONFIG", "SET", "notify-keyspace-events", "Ex") == b"OK"
+    until("the group takes an option", lambda: group.ask("CONFIG", "SET", "notify-keyspace-events", "Ex") == b"OK")
     group.order_failover(master := group.await_whole())
     until("another member is the master", lambda: group.whole_master() not in (None, master))
     for member in (master, group.master()):

@@ -29,7 +29,7 @@ def backup_is_whole(fixture: PeerFixture) -> None:
     """redis-cli --rdb keeps the TTLs of fields and members, the producers of streams, and suggestions."""
     master = fixture.start("master")
     do(master, FIELD_TTL, "SADD s m", f"SPEXPIREAT s {LATER} MEMBERS 1 m", "FT.SUGADD words hello 1")
-    do(master, "XADD x IDMP producer 1 * f v")
+    do(master, "XADD x IDMP producer 1 * f v", "SAVE")
     os.mkdir(folder := os.path.join(fixture.folder, "restored"))
     subprocess.run(["redis-cli", "-h", HOST, "-p", str(master.port), "--rdb", "dump.rdb"], cwd=folder, check=True,
                    capture_output=True, timeout=WAIT_SECONDS)
@@ -37,7 +37,6 @@ def backup_is_whole(fixture: PeerFixture) -> None:
     assert restored.ask("HPEXPIRETIME", "k", "FIELDS", 1, "f") == [LATER]
     assert restored.ask("SPEXPIRETIME", "s", "MEMBERS", 1, "m") == [LATER]
     assert restored.ask("FT.SUGLEN", "words") == 1
-    do(master, "SAVE")
     with open(os.path.join(master.folder, "dump.rdb"), "rb") as saved, open(f"{folder}/dump.rdb", "rb") as fetched:
         assert saved.read(9) == fetched.read(9) == b"REDIS0014"
     assert b"pids-tracked" in restored.ask("XINFO", "STREAM", "x")
@@ -45,8 +44,8 @@ def backup_is_whole(fixture: PeerFixture) -> None:
 
 def await_refusal(master: Server, replica: Server, remedy: str) -> None:
     """The replica's own log names the way out."""
-    until("the replica is refused", lambda: remedy in replica.log())
-    assert remedy in master.log() and not replica.is_linked()
+    until("the replica is refused", lambda: remedy in replica.log() and not replica.is_linked())
+    master.await_log(remedy)
 
 
 def lossy_sync_is_refused(fixture: PeerFixture) -> None:

@@ -1,10 +1,9 @@
 """What a server protects without any option that asks for it."""
-import os
 import pathlib
 import socket
 import subprocess
 
-from tests.harness import HOST, WAIT_SECONDS, Fixture, until
+from tests.harness import HOST, WAIT_SECONDS, Fixture, Server, until
 
 from .user_files import HASH, problems
 
@@ -51,11 +50,10 @@ def test_log_has_no_keys(fixture: Fixture) -> None:
         master.ask("DEBUG", "REPLICATE", "LPOP", "hush")
         replica.await_log("failed here: LPOP")
         assert "hush" not in replica.log()
-    os.mkdir(folder := os.path.join(fixture.folder, "imported"))
-    pathlib.Path(folder, "appendonly.aof").write_bytes(b"*2\r\n$6\r\nSETNEW\r\n$4\r\nhush\r\n")
-    master.flags += ["--dir", folder, "--appendonly", "yes"]
-    master.start()
-    assert master.await_exit() == 1 and "SETNEW" in master.log() and "hush" not in master.log()
+    server = fixture.adopt(Server(fixture.binary, ["--appendonly", "yes"], name="imported", parent=fixture.folder))
+    pathlib.Path(server.folder, "appendonly.aof").write_bytes(b"*2\r\n$6\r\nSETNEW\r\n$4\r\nhush\r\n")
+    server.start()
+    assert server.await_exit() == 1 and "SETNEW" in server.log() and "hush" not in server.log()
 
 
 def test_requirepass_beside_an_open_default(fixture: Fixture) -> None:
