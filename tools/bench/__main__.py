@@ -21,6 +21,7 @@ import argparse
 import functools
 import os
 import re
+import shlex
 import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -255,7 +256,7 @@ class Bench:
         print(f"ours is {self.ours.name}, beside {self.peer.name}, on {judged.machine()}; "
               f"median of {self.options.rounds} rounds of {load.SLICES} runs (P=1: three times as many); "
               f"{self.keys} keys{' (quick)' if self.options.quick else ''}")
-        print(f"ours: cobnut {' '.join(self.ours.flags())}\n")
+        print(f"ours: cobnut {shlex.join(self.ours.flags())}\n")
         print(f"| figure | ours | {judged.peer_name} | ratio | must | aim | verdict |\n" + "|---" * 7 + "|")
         for data in ("strings", "counters", "types"):
             self.cpu_rows(data, [row for row in CPU_ROWS if row[3] == data])

@@ -13,6 +13,8 @@ KEY_BYTES = 16
 REQUESTS_PER_ROUND_TRIP, BYTES_PER_ROUND_TRIP = 2000, 4 << 20
 CPUCLOCK_SCHED = 2
 OK = b"+OK\r\n"
+# Cobnut implies save points, and a maxmemory under a cgroup's limit. A row that wants either adds its own flag.
+NO_SAVE_OR_LIMIT = ("--save", "", "--maxmemory", "0")
 
 
 def key(number: int, prefix: str = "key") -> bytes:
@@ -87,12 +89,12 @@ class Kind:
 
     def default_shards(self, threads: int) -> int:
         """What Cobnut chooses for so many threads, without maxmemory."""
-        with Metered(self.program, ["--threads", threads]) as server:
+        with Metered(self.program, ["--threads", threads, *NO_SAVE_OR_LIMIT]) as server:
             return server.number("server", "cobnut_shards")
 
     def flags(self, threads: int = 1, shards: int = 0) -> list[str]:
         if self.is_cobnut:
-            return ["--threads", str(threads), "--shards", str(shards or self.shards)]
+            return ["--threads", str(threads), "--shards", str(shards or self.shards), *NO_SAVE_OR_LIMIT]
         return ["--save", "", "--appendonly", "no"]
 
     def server(self, threads: int = 1, shards: int = 0, core: int | None = None, wrapper: Sequence[str] = (),

@@ -10,7 +10,7 @@ from tests.harness import certificates
 from ..clients import load
 from ..clients.load import R
 from ..clients.log_writes import Writer
-from ..kinds import Metered
+from ..kinds import NO_SAVE_OR_LIMIT, Metered
 from ..report.figures import Figure, Limits, Table
 from ..rows import cores, exchanges, large, tls
 from .run import VALUE_BYTES, Run, say
@@ -116,7 +116,7 @@ def all_cores(run: Run) -> list[Table]:
     """As a user's first benchmark is: Cobnut has its default threads, and nothing is pinned."""
     figures = []
     with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(Metered(run.ours.program)),
+        servers = [stack.enter_context(Metered(run.ours.program, NO_SAVE_OR_LIMIT)),
                    *(stack.enter_context(kind.server()) for kind in run.kinds[1:])]
         for server in servers:
             server.load_strings(run.keys, VALUE_BYTES)

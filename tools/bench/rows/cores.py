@@ -17,7 +17,7 @@ from typing import NamedTuple
 from ..clients import load
 from ..clients.load import R
 from ..compare.run import VALUE_BYTES, Run, say
-from ..kinds import Metered
+from ..kinds import NO_SAVE_OR_LIMIT, Metered
 from ..report import pages
 from ..report.figures import LEAST, MOST, NONE, Figure, Limits, Table
 
@@ -108,7 +108,7 @@ def figure_of(words: Sequence[object]) -> float:
 def per_second(program: str, row: Row, keys: int, run_ms: int, has_sockets: bool, threads: int) -> float:
     with tempfile.TemporaryDirectory() as folder:
         return figure_of([program, row.load, row.choice, keys, run_ms, SOCKET_US * has_sockets,
-                          "--threads", threads, "--dir", folder, *row.options])
+                          "--threads", threads, "--dir", folder, *NO_SAVE_OR_LIMIT, *row.options])
 
 
 def scaling_figure(row: Row, has_sockets: bool, rates: Sequence[float]) -> Figure:
@@ -160,7 +160,8 @@ def cpu_us(run: Run, servers: Sequence[Metered], command: Command, core: int | N
 def cpu_of_threads(run: Run) -> Table:
     figures = []
     with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(Metered(run.ours.program, ["--threads", count])) for count in (1, *CPU_MUSTS)]
+        servers = [stack.enter_context(Metered(run.ours.program, ["--threads", count, *NO_SAVE_OR_LIMIT]))
+                   for count in (1, *CPU_MUSTS)]
         for server in servers:
             server.load_strings(run.keys, VALUE_BYTES)
         for command in (EVAL, MGET):

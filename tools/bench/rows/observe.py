@@ -24,7 +24,7 @@ from tests.harness.background import in_background
 from tests.harness.slots import SLOTS
 
 from ..clients import load
-from ..kinds import Kind, Metered, key
+from ..kinds import NO_SAVE_OR_LIMIT, Kind, Metered, key
 from ..report import judged
 
 CPU, VIEW, SCRAPE = ROW_NAMES = ["http_cpu", "http_console", "http_scrape"]
@@ -111,7 +111,8 @@ def console_cpu_ns(server: Metered) -> int:
 def watched_server(stack: contextlib.ExitStack, ours: Kind, flags: Sequence[str]) -> Metered:
     """It has all slots of a cluster of three nodes, and something to show in every view."""
     cluster = ["--cluster-enabled", "yes", "--cluster-port"]
-    server = stack.enter_context(Metered(ours.program, [*flags, *cluster, free_port(), "--http-console-values", "yes"]))
+    server = stack.enter_context(Metered(ours.program, [*NO_SAVE_OR_LIMIT, *flags, *cluster, free_port(),
+                                                        "--http-console-values", "yes"]))
     server.order("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
     until("the cluster serves", lambda: b"cluster_state:ok" in server.ask("CLUSTER", "INFO"))
     server.load([*(("MAP.SET", f"{name}:*", "max-size", "1gb", "eviction", "lru") for name in ("key", "doc", "jobs")),

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from ...clients import load
 from ...clients.log_writes import LOG
 from ...compare.run import Run
-from ...kinds import Metered
+from ...kinds import NO_SAVE_OR_LIMIT, Metered
 from ...report.figures import Figure, Limits, Result, Table, at_most
 from .. import cores
 from ..cores import PARALLEL_SCRIPTS, SHARED_WRITES, Gains
@@ -80,7 +80,8 @@ def per_second(server: Metered, pipelines: Sequence[bytes], run_ms: int) -> floa
 def figure(run: Run, each: Load) -> Figure:
     pipelines, run_ms = pipelines_of(each.request), run.at_most(RUN_MS)
     with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(Metered(run.ours.program, ["--threads", n, *each.options])) for n in (1, 2)]
+        servers = [stack.enter_context(Metered(run.ours.program, ["--threads", n, *NO_SAVE_OR_LIMIT, *each.options]))
+                   for n in (1, 2)]
         for server in servers:
             server.load(("SCRIPT", "LOAD", text) for text in SCRIPTS.values())
             per_second(server, pipelines, 2 * run_ms)  # creates the keys
@@ -100,7 +101,7 @@ def short_scripts(run: Run) -> Result:
     """Here the client is redis-benchmark, which competes with the server for its cores."""
     figures = []
     with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(Metered(run.ours.program, ["--threads", n])) for n in (1, 2)]
+        servers = [stack.enter_context(Metered(run.ours.program, ["--threads", n, *NO_SAVE_OR_LIMIT])) for n in (1, 2)]
         for case, script in SHORT_SCRIPTS.items():
             command = cores.EVAL._replace(case=case, words=["EVAL", script, *cores.EVAL.words[2:]])
             one, two = cores.cpu_us(run, servers, command, None)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from ... import memcached
 from ...compare.run import Run
-from ...kinds import Kind, Metered
+from ...kinds import NO_SAVE_OR_LIMIT, Kind, Metered
 from . import public_traces
 from .trace import Trace
 
@@ -63,4 +63,4 @@ def limit_flags(limit_bytes: int, policy: str = "allkeys-lru") -> list[object]:
 
 def cache(kind: Kind, flags: Sequence[object], threads: int = 1) -> Metered:
     """Unlike `Kind.server`, this lets Cobnut choose its shards, which depend on the limit."""
-    return Metered(kind.program, ["--save", "", *(["--threads", threads] if kind.is_cobnut else []), *flags])
+    return Metered(kind.program, [*NO_SAVE_OR_LIMIT, *(["--threads", threads] if kind.is_cobnut else []), *flags])

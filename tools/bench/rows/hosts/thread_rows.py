@@ -10,7 +10,7 @@ from tests.harness import resp, until, within
 from ...clients import load
 from ...clients.log_writes import WAIT_SECONDS_MAX
 from ...compare.run import VALUE_BYTES, Run, say
-from ...kinds import OK, Metered
+from ...kinds import NO_SAVE_OR_LIMIT, OK, Metered
 from ...report.figures import Figure, Limits, Result, Table, at_most
 from .setting import Setting, median_ratio
 
@@ -29,7 +29,7 @@ def threads_text(threads: int) -> str:
 
 def server_of(run: Run, threads: int, maxmemory_mb: int = 0) -> Metered:
     cache = ["--maxmemory", f"{maxmemory_mb}mb", "--maxmemory-policy", "allkeys-lru"] if maxmemory_mb else []
-    return Metered(run.ours.program, ["--threads", threads, *cache])
+    return Metered(run.ours.program, ["--threads", threads, *NO_SAVE_OR_LIMIT, *cache])
 
 
 def fill_cache(server: Metered, prefix: str, writes: int) -> None:

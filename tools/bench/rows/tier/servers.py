@@ -73,7 +73,7 @@ class Cobnut(Tiered):
         """`flags` take the place of those that make the default tier."""
         ours = setting.run.ours
         super().__init__(setting, ours.program, ours.name, is_pinned)
-        self.flags = [*ours.flags(), "--save", "", *(tier_flags(setting.work) if flags is None else flags)]
+        self.flags = [*ours.flags(), *(tier_flags(setting.work) if flags is None else flags)]
 
     def keys_kept(self) -> float:
         return int(self.ask("DBSIZE"))
