@@ -27,6 +27,7 @@ class FailoverSuite(suite.Suite):
         with tempfile.TemporaryDirectory(prefix="cobnut-compat-") as folder:
             group = Group(self.program, folder)
             group.flags = [*suite.SERVER_FLAGS]
+            group.share_no_settings()  # The tests change options inside MULTI, and mean only the master.
             with group.endings:
                 try:
                     group.form(timeout_ms=PATIENT_MS)
