@@ -352,9 +352,6 @@ Result<CommandLine> parse_trial(const ArgvParser& sorted) {
   line.trial.password = loader.options.requirepass;
   loader.options.cluster_enabled = !is_group;  // These two are as on each node.
   loader.options.failover_peers = line.trial.failover_peers;
-  line.trial.needs_secret =
-      is_group && loader.options.keep_settings && loader.options.cluster_secret_file.empty();
-  if (line.trial.needs_secret) loader.options.cluster_secret_file = ClusterTrial::kSecretFile;
   loader.finish();
   if (!loader.problems.empty()) return Error{loader.problem_text()};
   return line;

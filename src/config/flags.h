@@ -23,7 +23,6 @@ namespace cobnut {
 struct ClusterTrial {
   static constexpr int64_t kNodesMax = 100;
   static constexpr int64_t kBusPortAbove = 10000;  // a node's bus port, above its client port
-  static constexpr char kSecretFile[] = "cluster-secret";  // beside the directories of the nodes
 
   int64_t masters = 0;
   int64_t replicas = 0;  // number of replicas per master
@@ -36,7 +35,6 @@ struct ClusterTrial {
   std::string password;        // requirepass, with which the nodes also log in to each other
   std::string failover_peers;  // It is set exactly for --try-failover.
   std::string master_name;     // sentinel-master-name
-  bool needs_secret = false;   // The members share their settings, and no flag names a secret.
 
   bool is_group() const { return !failover_peers.empty(); }
   int64_t nodes() const { return masters * (1 + replicas); }

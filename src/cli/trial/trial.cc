@@ -1,6 +1,5 @@
 #include "cli/trial/trial.h"
 
-#include <fcntl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -14,10 +13,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/files.h"
 #include "base/format.h"
 #include "base/numbers.h"
-#include "base/random.h"
 #include "base/text.h"
 #include "config/console_address.h"
 #include "io/block_signals.h"
@@ -75,7 +72,6 @@ int Trial::run() {
 Status Trial::start() {
   RETURN_IF_ERROR(check_all_ports());
   RETURN_IF_ERROR(open_directory());
-  if (asked_.needs_secret) RETURN_IF_ERROR(write_secret());
   RETURN_IF_ERROR(start_nodes());
   RETURN_IF_ERROR(complete(is_new_));
   return is_new_ ? write_shape() : Ok{};
@@ -124,15 +120,6 @@ Status Trial::open_directory() {
   return Ok{};
 }
 
-Status Trial::write_secret() const {
-  const fs::path path = directory_ / ClusterTrial::kSecretFile;
-  std::error_code ignored;
-  fs::create_directories(directory_, ignored);
-  const int error = replace_file(AT_FDCWD, path, random_hex(64) + "\n");
-  return error == 0 ? Status(Ok{})
-                    : Error{"cannot write " + path.string() + ": " + strerror(error)};
-}
-
 Status Trial::write_shape() {
   std::ofstream file(directory_ / kShapeFile);
   file << shape() << '\n' << std::flush;
@@ -146,9 +133,6 @@ Status Trial::start_nodes() {
     std::vector<std::string> flags = flags_of(node);
     flags.insert(flags.end(), {"--threads", "1", "--repl-diskless-sync-delay", "0", "--appendonly",
                                asked_.dir.empty() ? "no" : "yes", "--save", ""});
-    if (asked_.needs_secret)
-      flags.insert(flags.end(),
-                   {"--cluster-secret-file", std::string("../") + ClusterTrial::kSecretFile});
     // The user's flags come later, so they count.
     flags.insert(flags.end(), asked_.node_args.begin(), asked_.node_args.end());
     flags.insert(flags.end(), {"--http-port", to_text(http_port_of(node))});

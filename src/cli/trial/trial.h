@@ -44,7 +44,6 @@ class Trial {
                      const char* flag) const;
   Status check_all_ports() const;
   Status open_directory();
-  Status write_secret() const;
   Status write_shape();
   Status start_nodes();
   int64_t http_port_of(const TrialNode& node) const;
