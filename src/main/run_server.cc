@@ -366,6 +366,8 @@ Result<LedgerStart> enter_with_kept_settings(const Configuration& configuration,
 // Replication and the bus begin when the data are loaded.
 Status load_and_start(const sigset_t& signals, Daemon& daemon, const Options& options,
                       Services& services, SettingsKeeper& settings) {
+  // A second server in `dir` must fail before it rewrites the settings.kept of the first.
+  RETURN_IF_ERROR(services.keeper.check_log_is_free());
   RETURN_IF_ERROR(settings.start());
   RETURN_IF_ERROR(load_at_start(signals, daemon, options, services));
   settings.check_version_of_data();

@@ -94,6 +94,12 @@ void AofManager::copy_options(const Options& options) {
 
 // ---- the start
 
+Status AofManager::check_log_is_free() const {
+  const Options options = options_now();
+  if (options.appendonly && is_log_locked(options.dir)) RETURN_IF_ERROR(open_at_start(options));
+  return Ok{};
+}
+
 Status AofManager::load_at_start(DumpSaver& saver) {
   const Options options = options_now();
   copy_options(options);

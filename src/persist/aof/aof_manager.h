@@ -27,6 +27,8 @@ class AofManager final : public AppendOnlyLog, private ChangeFeed::Follower {
   ~AofManager() override;
 
   // -- main thread
+  // Fails as load_at_start() would, if another server writes the log.
+  Status check_log_is_free() const;
   // Loads the log, or else what `saver` finds. With appendonly it then starts the writer. The loops
   // answer -LOADING meanwhile.
   Status load_at_start(DumpSaver& saver);

@@ -28,12 +28,12 @@ std::string use_mark_in(const std::string& dir, bool is_on) {
 
 std::string log_lock_in(const std::string& dir) { return dir + "/log/" + kLockName; }
 
+}  // namespace
+
 bool is_log_locked(const std::string& dir) {
   const Descriptor file(open(log_lock_in(dir).c_str(), O_RDONLY | O_CLOEXEC));
   return file.is_open() && flock(file.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
-
-}  // namespace
 
 bool has_log_in(const std::string& dir) {
   std::vector<uint32_t> numbers;

@@ -15,6 +15,7 @@ namespace cobnut::aof {
 
 // Whether `dir` has a log of Cobnut, and not just some directory of that name.
 bool has_log_in(const std::string& dir);
+bool is_log_locked(const std::string& dir);  // by a running server
 bool was_log_left_on(const Options& options);
 
 // Does nothing without a log. Nor does a run without the AOF mark the log of a running server.
