@@ -86,6 +86,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ASSERT(changed.ok());
   ConfigLoader again;
   read_config_text(*changed, path, again);
+  again.options = again.options_with_defaults();
   for (const Option& option : option_table())
     ASSERT(option_text(again.options, option) == option_text(loader.options, option));
   ASSERT(std::ranges::is_permutation(again.options.maps, loader.options.maps));

@@ -265,7 +265,6 @@ TEST_CASE("every option survives a rewrite in either syntax") {
 TEST_CASE("what cannot be written is an error") {
   Options options;
   set(options, "port", "2");
-  options.written.insert("port");
   CHECK(rewritten("[network\n", options, true).find("error: the file has errors: c.toml:1") == 0);
   CHECK(rewritten("prt 1\n", options, false).find("error: the file has errors: r.conf:1: ") == 0);
   options.requirepass = "\xff";
@@ -289,7 +288,6 @@ TEST_CASE("the file is replaced, an included one is not, and what it says is ove
   REQUIRE(chmod((directory + "/real.conf").c_str(), 0640) == 0);
   Options options;
   set(options, "port", "2");
-  options.written.insert("port");
   options.timeout = 6;
   CHECK(rewrite_config_file({directory + "/link.conf", directory}, options).ok());
   CHECK(text_of("real.conf") ==

@@ -68,7 +68,7 @@ TEST_CASE("lifecycle: a configuration file, and flags that win over it") {
   const Finished run =
       run_program({"/bin/sh", "-c",
                    "'" + binary + "' '" + path + "' --port " + std::to_string(port) +
-                       " --timeout 78 >/dev/null & pid=$!; "
+                       " --save '' --timeout 78 >/dev/null & pid=$!; "
                        "for i in $(seq 500); do redis-cli -p " +
                        std::to_string(port) +
                        " CONFIG GET timeout >/dev/null 2>&1 && break; sleep 0.02; done; "

@@ -147,7 +147,8 @@ TEST_CASE("log start: a new log that never held all keys does not bring back one
       if (in_one_life) CHECK(client.run({"SAVE"}).text() == "OK");
       CHECK(server.stop(SIGKILL) == 128 + SIGKILL);
     }
-    ServerProcess server({"--dir", directory.path, "--enable-debug-command", "yes"});
+    ServerProcess server(
+        {"--dir", directory.path, "--appendonly", "no", "--enable-debug-command", "yes"});
     REQUIRE(server.ok());
     Connection client = server.connect();
     client.run({"SET", "a", "1"});

@@ -209,7 +209,8 @@ TEST_CASE("a replica without its master may refuse to answer from old keys") {
 
 TEST_CASE("while keys are loaded clients get LOADING, and the server can stop") {
   MasterScript master;
-  ServerProcess server({"--appendonly", "yes"});
+  const Directory directory;  // Any later server would load an AOF from the shared directory.
+  ServerProcess server({"--dir", directory.path, "--appendonly", "yes"});
   Connection replica = server.connect();
   replica.run({"SET", "old", "1"});
   replica.run({"CONFIG", "SET", "key-load-delay", "2000000000"});

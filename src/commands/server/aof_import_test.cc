@@ -169,6 +169,7 @@ TEST_CASE("aof import: LMOVEM of Redis 8.10") {
 
 TEST_CASE("aof import: what has no place here is named with its key") {
   Importing importing;
+  log::hide_user_data(false);  // Any CONFIG SET of an earlier test has turned it on.
   for (const char* line : {"ARSET numbers 0 x", "ZUNIONSTORE numbers 1 z AGGREGATE MEDIAN"}) {
     write_file(importing.single, requests({"SELECT 0", line}));
     const std::string result = importing.import();

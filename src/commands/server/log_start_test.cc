@@ -291,6 +291,7 @@ TEST_CASE("log start: a record that cannot be applied stops it, unless its value
   const std::string push = command_record({"RPUSH", "k", "a"});
   Started started;
   SUBCASE("a wrong type") {
+    log::hide_user_data(false);  // Any CONFIG SET of an earlier test has turned it on.
     log.frame(push);
     auto begun = started.load(log.directory);
     REQUIRE_FALSE(begun.ok());
