@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/sha1.h"
 #include "base/text.h"
+#include "persist/aof/replay/last_run.h"
 #include "server_state/user_sources.h"
 #include "settings/in_data.h"
 
@@ -63,7 +64,8 @@ bool may_keep(const Options& options) {
 // without the AOF, since it would otherwise admit the users that commands have deleted.
 Result<KeptSettings> find_kept_settings(const Configuration& configuration, Options& options,
                                         LedgerStart& start) {
-  const bool has_file = access(start.path.c_str(), F_OK) == 0;
+  const bool is_of_other_server = !options.keep_settings && aof::is_log_locked(options.dir);
+  const bool has_file = !is_of_other_server && access(start.path.c_str(), F_OK) == 0;
   Result<KeptSettings> own = has_file ? read_kept_file(start.path) : KeptSettings();
   RETURN_IF_ERROR(own);
   Result<KeptSettings> of_backup = settings_of_restored_data(options, *own);

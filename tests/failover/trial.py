@@ -44,7 +44,7 @@ def test_try_failover(group: Group) -> None:
 
 
 def test_try_failover_keeps_settings(group: Group) -> None:
-    """with --keep-settings the trial gives its members a secret, and they share a new user"""
+    """with --keep-settings the members of a trial share a new user"""
     port = group.free_port(9)
     words = [group.binary, "--try-failover", "--port", str(port), "--requirepass", PASSWORD, "--keep-settings", "yes"]
     with started(words, group.folder, LAST_WORDS):

@@ -63,8 +63,11 @@ void limit_client_memory(Server& server) {
   }
 }
 
-void StalledClients::tick(Server& server) {
+void StalledClients::tick(Server& server, int64_t now_ms) {
   constexpr uint64_t kFloorBytes = 64 << 20, kLittleBytes = 16 << 10;
+  constexpr int64_t kStallMs = 1000;  // A slow network or a slow backup causes shorter pauses.
+  if (now_ms < next_look_ms_) return;
+  next_look_ms_ = now_ms + kStallMs;
   const std::map<uint64_t, uint64_t> before = std::exchange(sent_bytes_, {});
   const Options& options = server.options.current();
   const uint64_t limit = maxmemory_clients_bytes(options);

@@ -50,10 +50,11 @@ void limit_client_memory(Server& server);
 // reading, leaves out the largest of them, and has a floor. One loop.
 class StalledClients {
  public:
-  void tick(Server& server);  // about ten times a second
+  void tick(Server& server, int64_t now_ms);
 
  private:
-  std::map<uint64_t, uint64_t> sent_bytes_;  // by client, if it was owed much at the last tick
+  int64_t next_look_ms_ = 0;
+  std::map<uint64_t, uint64_t> sent_bytes_;  // by client, if it was owed much at the last look
 };
 
 }  // namespace cobnut

@@ -263,7 +263,7 @@ void BackgroundWork::sample_rates(int64_t now_ms) {
   samples.note_memory(used);
   samples.note_exceeded(limit > 0 && used > limit, period_ms);
   limit_client_memory(server_);
-  stalled_clients_.tick(server_);
+  stalled_clients_.tick(server_, now_ms);
   server_.curves.tick(now_ms);
 }
 

@@ -166,6 +166,19 @@ def test_shared_directory(fixture: Fixture) -> None:
     assert second.await_exit() == 1 and "another server uses" in second.log() and "appendonly no" in second.log()
 
 
+def test_settings_of_a_running_server(fixture: Fixture) -> None:
+    """a second server in the same dir leaves settings.kept alone, whether it starts or not"""
+    first = serve(fixture, "--appendonly", "yes", "--user", "intern", "on", ">x")
+    assert first.ask("ACL", "DELUSER", "intern") == 1
+    before = (kept := pathlib.Path(first.folder, "settings.kept")).read_bytes()
+    refused = fixture.add(Server(fixture.binary, ["--dir", first.folder], name="refused", parent=fixture.folder))
+    assert refused.await_exit() == 1
+    second = serve(fixture, "--dir", first.folder, "--appendonly", "no")
+    second.order("ACL", "SETUSER", "other")
+    second.terminate()
+    assert kept.read_bytes() == before
+
+
 @needs(program("setpriv"))
 def test_read_only_directory(fixture: Fixture) -> None:
     """a server starts, takes CONFIG SET and stops there, unless it would have to go on with an AOF"""
