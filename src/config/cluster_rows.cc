@@ -32,8 +32,8 @@ const Option kClusterTable[] = {
      .max = 65535,
      .doc =
          "Port on which other nodes connect, at the addresses of `bind`; 0: `port` + 10000, with "
-         "tls-cluster `tls-port` + 10000. In a cluster it has no password. In a failover group it "
-         "requires the login of masteruser and masterauth, and protected mode covers it."},
+         "tls-cluster `tls-port` + 10000. It requires the secret of cluster-secret-file. "
+         "Without one, it is open in a cluster, and a group requires masteruser and masterauth."},
     {.name = "cluster-secret-file",
      .field = &Options::cluster_secret_file,
      .runtime = Runtime::kLocal,

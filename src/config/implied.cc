@@ -25,6 +25,11 @@ bool rules_member_with_keys(const Options& options) {
   return options.has_failover_group() && !options.failover_vote_only;
 }
 
+// The three lines of a group are no file of Redis, and need no snapshots beside the AOF.
+bool rules_file_of_redis(const Options& options) {
+  return options.found.has_redis_conf && !options.has_failover_group();
+}
+
 bool rules_only_copy(const Options& options) {
   return options.maxmemory_policy == "noeviction" && !options.appendonly &&
          parse_duration_ms(options.warm_restart).value_or(0) == 0 && !options.failover_vote_only &&
@@ -64,7 +69,7 @@ constexpr ImpliedRule kImpliedRules[] = {
     {"keep-settings", [](const Options& o) { return o.appendonly; }, "yes", "the AOF is on"},
     {"keep-settings", [](const Options& o) { return o.found.has_kept_settings; }, "yes",
      "settings.kept has changes"},
-    {"save", [](const Options& o) { return o.found.has_redis_conf; }, kRedisSavePoints,
+    {"save", rules_file_of_redis, kRedisSavePoints,
      "Redis has these save points if its file has no save line"},
     {"save", rules_only_copy, kRedisSavePoints, "no key is evicted, and the AOF is off"},
     {"replica-refuses-empty-master",

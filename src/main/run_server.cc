@@ -93,15 +93,17 @@ struct ServerParts {
   std::optional<Services> services;
 };
 
-// Lowers maxclients, with a warning, if the limit of open files can't be raised far enough.
+// Lowers maxclients if the limit of open files can't be raised far enough. That is a warning only
+// if the operator has asked for more.
 Status fit_descriptors(Options& options, size_t threads) {
   const int64_t room = room_for_clients(options, threads);
   if (room >= options.maxclients) return Ok{};
   if (room == 0) return too_few_descriptors(threads);
-  log::warning("server",
-               "maxclients {} needs more file descriptors than the limit allows: maxclients is now "
-               "{}; raise it with ulimit -n",
-               options.maxclients, room);
+  log::at_level(
+      options.is_written("maxclients") ? log::Level::kWarning : log::Level::kNotice, "server",
+      "maxclients {} needs more file descriptors than the limit allows: maxclients is now "
+      "{}; raise it with ulimit -n",
+      options.maxclients, room);
   options.maxclients = room;
   return Ok{};
 }

@@ -81,7 +81,12 @@ def test_listener_gets_no_password(group: Group) -> None:
         overhear(listener, NO_NODE)
         overhear(listener, b"+OK\r\n")
         heard: list[bytes] = []
-        until("a replica sends a proof", lambda: heard.extend(overhear(listener, challenge)) or b"PASSWORD" in heard)
+
+        def hears_proof() -> bool:
+            heard.extend(overhear(listener, challenge))
+            return b"PASSWORD" in heard
+
+        until("a replica sends a proof", hears_proof)
     master.start()
 
     def refuses_proof(member: Member) -> bool:

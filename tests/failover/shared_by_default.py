@@ -71,7 +71,7 @@ def test_upgrade_of_sharing_group(group: Group) -> None:
         give_file(member, "keep-settings yes\n")
         member.start()
     await_equal(group)
-    users = []
+    users: list[str] = []
     for member in group.members:
         upgrade(group, member)
         for master in (member, group.members[-1]):

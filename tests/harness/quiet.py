@@ -2,8 +2,8 @@
 import re
 
 WARNING = re.compile(r"(?m)^\d[-\d :.]* warning (.*)$")
-# These tell of the machine that runs the test: its limit of open files, its cores, its disk, its memory and its load.
-OF_THE_MACHINE = re.compile(r"ulimit -n|CPUs available|min-free-disk|The process uses|"
+# These tell of the machine that runs the test: its cores, its disk, its memory and its load.
+OF_THE_MACHINE = re.compile(r"CPUs available|min-free-disk|The process uses|"
                             r"still wait to be saved|hangs in a save|have not acknowledged changes for")
 
 

@@ -61,10 +61,13 @@ def test_transaction_is_kept(fixture: Settings) -> None:
 
 def test_keeping_begins_with_aof(fixture: Settings) -> None:
     """turning the AOF on, by a command or a reload, keeps the earlier changes too; turning it off is not kept"""
-    for turn_on in (lambda: server.order("CONFIG", "SET", "appendonly", "yes"), lambda: server.reload(AOF + GONE)):
+    for by_command in True, False:
         server = fixture.serve(UNSAVED + "appendonly no\n" + GONE)
         run(fixture.connect(server), lines("CONFIG SET timeout 200; ACL DELUSER gone"))
-        turn_on()
+        if by_command:
+            server.order("CONFIG", "SET", "appendonly", "yes")
+        else:
+            server.reload(AOF + GONE)
         server.order("MAP.SET", "job:*", "eviction", "none")
         server.restart()
         assert server.option("appendonly") == "yes" and server.option("timeout") == "200"

@@ -107,7 +107,9 @@ def failed_command_bars_promotion(fixture: PeerFixture) -> None:
 def doubtful_json_bars_promotion(fixture: PeerFixture) -> None:
     """So is one that has run a JSON command which Redis may evaluate in another way. Other commands do not count."""
     replica, send = fixture.replica_of_script(is_redis=True)
-    send([["JSON.SET", "j", "$", DOCUMENT], *([*line.split()] for line in CERTAIN_JSON)])
+    send([["JSON.SET", "j", "$", DOCUMENT]])
+    for line in CERTAIN_JSON:
+        send([[*line.split()]])
     assert replica.info("replication")["slave_priority"] == "100"
     for count, line in enumerate(DOUBTFUL_JSON, 1):
         send([[*line.split()]])
