@@ -75,7 +75,7 @@ class Cluster {
   virtual Answer carry_out(AdminRequest request, Effects* effects) = 0;
 
   // This node's maps have changed. The caller may hold shards.
-  virtual void set_followed_maps(std::vector<FollowedMap>) {}
+  virtual void set_followed_maps(const std::vector<FollowedMap>&) {}
 
   // A message for the subscribers of all other nodes, or of those in this node's replica set.
   virtual void publish(bool is_sharded, Bytes channel, Bytes message) = 0;

@@ -202,8 +202,8 @@ void BusThread::follow_options(const Options& after) {
   post_call([this, rules = link_rules_of(after)] { sockets_.set_rules(rules); });
 }
 
-void BusThread::set_followed_maps(std::vector<FollowedMap> maps) {
-  if (state_.set_followed_maps(std::move(maps))) nudge();
+void BusThread::set_followed_maps(const std::vector<FollowedMap>& maps) {
+  if (state_.set_followed_maps(maps)) nudge();
 }
 
 void BusThread::submit(AdminRequest request, Done done) {

@@ -72,7 +72,7 @@ class BusThread final : public Cluster, private Mailbox, private Loop::Hooks {
   ClusterSecret* secret() override { return &secret_; }
   void submit(AdminRequest request, Done done) override;
   Answer carry_out(AdminRequest request, Effects* effects) override;
-  void set_followed_maps(std::vector<FollowedMap> maps) override;
+  void set_followed_maps(const std::vector<FollowedMap>& maps) override;
   void publish(bool is_sharded, Bytes channel, Bytes message) override;
   void change_faults(const std::function<void(BusFaults&)>& change) override;
   void close_links(const std::function<bool(const BusStats::Link&)>& is_chosen) override;

@@ -106,10 +106,10 @@ void SharedState::set_settings(const BusSettings& settings) {
   step_settings();
 }
 
-bool SharedState::set_followed_maps(std::vector<FollowedMap> maps) {
+bool SharedState::set_followed_maps(const std::vector<FollowedMap>& maps) {
   const MutexLock lock(mutex_);
   if (maps == settings_.followed_maps) return false;
-  settings_.followed_maps = std::move(maps);
+  settings_.followed_maps = maps;
   step_settings();
   return true;
 }

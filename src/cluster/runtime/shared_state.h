@@ -60,7 +60,8 @@ class SharedState {
   void administer(AdminRequest request, Cluster::Done done);
   bool publish(const input::Publish& publish, size_t bytes);  // returns false if the bus is off
   void set_settings(const BusSettings& settings);
-  bool set_followed_maps(std::vector<FollowedMap> maps);  // returns true if they have changed
+  bool set_followed_maps(
+      const std::vector<FollowedMap>& maps);  // returns true if they have changed
   void change_faults(const std::function<void(BusFaults&)>& change);
   void close_links(const std::function<bool(const BusStats::Link&)>& is_chosen);
 
