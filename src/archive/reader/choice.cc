@@ -143,9 +143,10 @@ struct ShardClaim {
   SlotSet slots = {};
   int64_t since_ms = kNewestMs;
   int64_t heard_ms = 0;
-  int64_t gone_ms = 0;       // By this time it had stopped, or missed three signs.
-  bool loses_keys = false;   // Keys were leaving it for another shard.
-  SlotSet given_slots = {};  // It had owned them before.
+  int64_t gone_ms = 0;          // By this time it had stopped, or missed three signs.
+  bool loses_keys = false;      // Keys were leaving it for another shard.
+  SlotSet given_slots = {};     // It had owned them before.
+  SlotSet archived_slots = {};  // `slots`, without those that came after its archive's last point
 };
 
 ShardClaim claim_at(const std::string& id, const Catalog& catalog, int64_t time_ms) {
@@ -166,6 +167,7 @@ ShardClaim claim_at(const std::string& id, const Catalog& catalog, int64_t time_
   claim.shard.server = master->server;
   claim.slots = slots_in(claim.shard.slots);
   const int64_t at_ms = std::min(time_ms, master->until_ms);
+  claim.archived_slots = claim.slots & slots_in(master->slots_at(at_ms));
   claim.loses_keys = std::ranges::any_of(master->moving_spans, [&](const MovingSpan& span) {
     return span.after_ms < time_ms && at_ms <= span.until_ms;
   });
@@ -358,7 +360,7 @@ Status check_no_moving_keys(const Catalogs& catalogs, int64_t time_ms) {
   for (const ShardClaim& claim : claims) {
     given |= claim.given_slots;
     if (is_replaced(claim, claims, time_ms)) continue;
-    owned |= claim.slots;
+    owned |= claim.archived_slots;
     if (claim.loses_keys) {
       return Error{"keys were moving out of the shard " + claim.shard.id +
                    " at that time, so some may be in no shard"};

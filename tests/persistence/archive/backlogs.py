@@ -132,7 +132,8 @@ def test_backlog_that_lacks_keys(fixture: ArchiveFixture) -> None:
 
 def test_links_without_archive(fixture: ArchiveFixture) -> None:
     """a server that starts as a replica, or without archive-url, deletes the links"""
-    for flags in (["--replicaof", HOST, str(fixture.logged().port)], ["--archive-url", ""]):
+    of_empty_master = ["--replicaof", HOST, str(fixture.logged().port), "--replica-refuses-empty-master", "no"]
+    for flags in (of_empty_master, ["--archive-url", ""]):
         node = fixture.archiving("--archive-url", fixture.mount / flags[0])
         with fixture.away():
             compacted_points(fixture, node)
