@@ -7,7 +7,7 @@ import tempfile
 import time
 from collections.abc import Callable
 
-from tests.harness import HOST, Fixture, Server, until
+from tests.harness import HOST, Fixture, Server, resp, until
 from tests.harness.marks import needs
 from tests.harness.needs import program
 from tests.harness.requests import fill
@@ -164,6 +164,22 @@ def test_shared_directory(fixture: Fixture) -> None:
     await_idle(first)
     second = fixture.add(Server(fixture.binary, ["--dir", first.folder], name="refused", parent=fixture.folder))
     assert second.await_exit() == 1 and "another server uses" in second.log() and "appendonly no" in second.log()
+
+
+def test_log_folder_of_another_program(fixture: Fixture) -> None:
+    """neither a start nor a command puts the AOF in place of another program's log/20270109.log"""
+    server = serve(fixture)
+    foreign = pathlib.Path(server.folder, "log", "20270109.log")
+    foreign.parent.mkdir()
+    foreign.write_bytes(text := b"GET /index.html 200\n")
+    assert resp.is_error(server.ask("CONFIG", "SET", "appendonly", "yes"))
+    server.ask("BGREWRITEAOF")
+    await_idle(server)
+    server.terminate()
+    server.flags += ["--appendonly", "yes"]
+    server.start()
+    assert server.await_exit() == 1 and "another dir" in server.log()
+    assert foreign.read_bytes() == text
 
 
 def test_settings_of_a_running_server(fixture: Fixture) -> None:

@@ -28,6 +28,28 @@ Error file_error(const std::string& path, const char* what) {
   return Error{path + ": " + what + ": " + strerror(errno)};
 }
 
+// Another program may name its files like ours, as in log/20270109.log, and a new log would delete
+// them. A folder with the lock file, or with one file of a log, is ours.
+Status refuse_foreign_folder(const std::string& path) {
+  std::vector<uint32_t> numbers;
+  if (access((path + "/" + kLockName).c_str(), F_OK) == 0) return Ok{};
+  numbers_in(path, &numbers);
+  std::string foreign;
+  for (const uint32_t number : numbers) {
+    const std::string name = path + "/" + file_name(number);
+    const Descriptor file(::open(name.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+    char bytes[FileHeader::kBytes];
+    const ssize_t got = read(file.get(), bytes, sizeof bytes);
+    if (got <= 0) continue;
+    if (may_begin_log_file({bytes, static_cast<size_t>(got)})) return Ok{};
+    foreign = name;
+  }
+  if (foreign.empty()) return Ok{};
+  return Error{foreign +
+               ": this is no file of a Cobnut log, and the AOF needs that folder. Give "
+               "the server another dir"};
+}
+
 }  // namespace
 
 Error disk_error(const char* what, const std::string& path, int error) {
@@ -86,6 +108,7 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path
   if (directory < 0 && errno == ENOTDIR) return Error{path + ": " + std::string(kLogNameTaken)};
   if (directory < 0) return file_error(path, "cannot open the folder of the data log");
   std::unique_ptr<LogDirectory> opened(new LogDirectory(path, directory));
+  RETURN_IF_ERROR(refuse_foreign_folder(path));
   RETURN_IF_ERROR(opened->lock());
   errno =
       sync_parent(path);  // always: an earlier start may have made the directory, and ended then

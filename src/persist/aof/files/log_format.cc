@@ -60,6 +60,11 @@ std::string encode(const FileHeader& header) {
   return bytes;
 }
 
+bool may_begin_log_file(Bytes bytes) {
+  const Bytes first = bytes.substr(0, kMagic.size());
+  return kMagic.starts_with(first) || first.starts_with('\0');
+}
+
 Result<FileHeader> decode_file_header(Bytes bytes) {
   if (bytes.size() < FileHeader::kBytes) return Error{"the file header is cut short"};
   if (bytes.substr(0, kMagic.size()) != kMagic) return Error{"this is no file of a Cobnut log"};

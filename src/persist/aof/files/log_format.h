@@ -70,6 +70,8 @@ struct FileHeader {
 
 std::string encode(const FileHeader& header);
 // `bytes`: the beginning of the file. The error says what is wrong with it.
+// Returns false for the first bytes of another program's file, and true for those of a torn one.
+bool may_begin_log_file(Bytes bytes);
 Result<FileHeader> decode_file_header(Bytes bytes);
 
 struct FrameHeader {
