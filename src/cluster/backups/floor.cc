@@ -2,13 +2,21 @@
 
 #include <algorithm>
 
+#include "cluster/backups/own_replica_set.h"
+
 namespace cobnut::cluster {
 namespace {
 
-// A failed replica counts until it is forgotten. Otherwise the floor would end when it is needed.
+// A failed replica counts until it is forgotten, or another node has its address. Otherwise the
+// floor would end when it is needed. A replica that has accepted a later epoch does not count. It
+// helps only after a new election, which waits until the failed ones have left the in-sync set.
 int64_t count_own_replicas(const BusContext& bus) {
   return std::ranges::count_if(bus.members.others(), [&](const auto& node) {
-    return node->master == &bus.myself() && node->make == Node::Make::kCobnut;
+    if (node->master != &bus.myself() || node->make != Node::Make::kCobnut ||
+        node->has(node_flag::kNoAddress))
+      return false;
+    const BackupMessage* const status = last_status(bus, node->id);
+    return status == nullptr || status->promise <= bus.copy.term;
   });
 }
 
