@@ -101,7 +101,8 @@ def test_origin_in_dump(fixture: MapFixture) -> None:
 def test_origin_at_replicas(fixture: MapFixture) -> None:
     """replicas learn whose TTL a key has, log it and pass it on; Redis and --old-binary pass over it"""
     strict = ["--save", "", "--propagation-error-behavior", "panic"]
-    master = fixture.server(MAPS | {"slide:*": "ttl 1h ttl-on write"}, *DURABLE)
+    master = fixture.server(MAPS | {"slide:*": "ttl 1h ttl-on write"}, *DURABLE,
+                            "--repl-field-ttl-replicas", "lossy:*")
     keys = write_histories(client := fixture.connect(master), "synced")
     first = fixture.replica(master, {}, *DURABLE, *strict)
     others = [fixture.replica(master, {}, *strict, program=program)

@@ -53,7 +53,7 @@ def await_folders_aside(node: StoreNode, count: int) -> None:
 @with_each_sql
 def test_dead_letter_of_other_writer(fixture: StoreFixture, table: AnyTable) -> None:
     """the refused write of another login stops only the delete that would destroy its row"""
-    node, client = fixture.serve_maps(with_other_login(table, create(table)))
+    node, client = fixture.serve_maps(with_other_login(table, create(table)), "--hide-user-data-from-log", "no")
     run(client, lines(f"HSET m:1 folder 0 body {BAD}; DEL f:1; DEL f:2"))
     node.await_store(set_aside=1)
     await_folders_aside(node, 1)

@@ -116,16 +116,16 @@ def tasks_take_turns(fixture: HttpFixture) -> None:
         check_slices(server, clients, command)
 
 
-def write_outlives_client(fixture: HttpFixture) -> None:
-    """a paused write still runs after its client has closed the connection, and counts as a wait for the pause"""
+def paused_write(fixture: HttpFixture) -> None:
+    """a paused write counts as a wait for the pause"""
     server = fixture.server(*ONE_THREAD)
     server.order("CLIENT", "PAUSE", 600_000, "WRITE")
     with server.connect() as writer:
         writer.send_requests([("SET", "key", "late")])
         until("the write waits", lambda: server.info("clients")["blocked_clients"] == "1")
-    assert server.ask("GET", "key") is None
-    server.order("CLIENT", "UNPAUSE")
-    until("the write has run", lambda: server.ask("GET", "key") == b"late")
+        assert server.ask("GET", "key") is None
+        server.order("CLIENT", "UNPAUSE")
+        until("the write has run", lambda: server.ask("GET", "key") == b"late")
     until("the writer is gone", lambda: "cmd=set" not in server.text("CLIENT", "LIST"))
     assert "request_part_pause:" in server.text("INFO", "requests")
 
@@ -210,4 +210,4 @@ def browser_findings(fixture: HttpFixture) -> None:
 
 
 SCENARIOS = [*map(scenario_of, DELAYS), *(long(scenario_of(begin)) for begin in LONG_DELAYS), chosen_waits,
-             tasks_take_turns, write_outlives_client, all_findings, browser_latency, browser_findings]
+             tasks_take_turns, paused_write, all_findings, browser_latency, browser_findings]

@@ -13,6 +13,7 @@ from tests.harness.marks import entry
 
 ROUNDS_OF_STORES = 4  # --rounds counts so many for each round here
 USUAL_SIZE = "64mb"  # of auto-aof-rewrite-min-size
+UNLOGGED = ["--appendonly", "no", "--save", "1000 1"]
 FILE_SIZES = [1 << 10, 8 << 10]  # of the log, in rounds with a smaller one
 
 
@@ -32,7 +33,7 @@ class Rounds:
         through = chance.choice(["", "appendfsync everysec", "appendfsync no", "persistence no"]) if has_log else ""
         logged = ["--appendonly", "yes", "--appendfsync", "always", "--save", "", *DEBUG,
                   "--auto-aof-rewrite-min-size", chance.choice([USUAL_SIZE, "20kb"])]
-        self.server.flags = ["--threads", str(chance.randint(1, 3)), *(logged if has_log else ["--save", "1000 1"]),
+        self.server.flags = ["--threads", str(chance.randint(1, 3)), *(logged if has_log else UNLOGGED),
                              *self.database.flags(chance.choice(stores.TTLS), through=through)]
         self.server.start()
         self.server.connect().close()
