@@ -35,7 +35,8 @@ def play_round(fixture: Fixture, seed: str, requests: int, has_maps: bool) -> Co
         Round(server.port, seed, requests, has_maps).run()
     before = settle(server, has_maps)
     server.terminate()
-    server.flags += ["--appendonly", "yes"]
+    # The comparison goes by the maps of the flags. The operator may have given SCRATCH persistence.
+    server.flags += ["--appendonly", "yes", "--keep-settings", "no"]
     server.start()
     after = contents(fixture.connect(server))
     # A value may weigh more once it is loaded, so a full map may have had to evict.

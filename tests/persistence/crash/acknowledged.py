@@ -59,7 +59,7 @@ def stuck_in_sync(server: Server, disk: Disk) -> Iterator[None]:
 def kill_often(fixture: Fixture, seed: int, kills: int) -> str:
     chance = random.Random(seed)
     for clients, threads in SETUPS:
-        server = started(fixture, ["--threads", threads])
+        server = started(fixture, ["--threads", threads, "--keep-settings", "no"])  # Each start has everysec.
         for number in range(kills):
             first = (("CONFIG", "SET", "appendfsync", "no"), SMALL_FILES, ("PING",))[number % 3]
             assert not loses_a_write(server, clients, chance, first), (
