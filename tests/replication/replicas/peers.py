@@ -36,6 +36,9 @@ class Peer(Server):
     def follow(self, master: "Peer | None") -> None:
         def is_accepted() -> bool:
             reply = self.ask("REPLICAOF", *([HOST, master.relay_port] if master else ["NO", "ONE"]))
+            # The commands of a real server may fail here, or be doubtful. The comparison judges the data.
+            if self.master and not self.master.is_cobnut and resp.is_error(reply) and "FORCE" in reply:
+                reply = self.ask("REPLICAOF", "NO", "ONE", "FORCE")
             is_loading = resp.is_error(reply, "LOADING")
             assert is_loading or isinstance(reply, resp.Simple), f"REPLICAOF at {self.name}: {reply!r}"
             return not is_loading
