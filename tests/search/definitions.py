@@ -100,7 +100,7 @@ def test_redis_as_master(fixture: SearchFixture) -> None:
         FT._DROPINDEXIFX gone; FT._CREATEIFNX shapes SCHEMA area GEOSHAPE; SET done 1"""))
     replica = master.replica
     until("the replica has it all", lambda: replica.ask("GET", "done"))
-    replica.await_log("GEOSHAPE")
+    replica.await_log("'shapes'")
     assert found(fixture.connect(replica), "@n:[1 1]", "live") == ["d:1"]
     script(replica.restart(replica.terminate), "FT._LIST -> [i] \n FT.SEARCH live * NOCONTENT -> [1 d:1]")
 

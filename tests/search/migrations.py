@@ -78,7 +78,7 @@ def test_replica_with_foreign_indexes(fixture: SearchFixture) -> None:
     for server in (replica, second):
         until(f"{server.name} has it all", lambda: server.ask("GET", "done"))
         assert missing(server) == 2
-    script(fixture.connect(replica), f"REPLICAOF NO ONE -> OK \n {NUTS} -> OK")
+    script(fixture.connect(replica), f"REPLICAOF NO ONE FORCE -> OK \n {NUTS} -> OK")
     until("the second replica has the index", lambda: missing(second) == 1)
 
 

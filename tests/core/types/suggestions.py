@@ -96,6 +96,7 @@ def test_suggestions_and_limits(fixture: ModuleFixture) -> None:
         run(client, [("FT.SUGADD", f"{prefix}{key}", text, 1, "PAYLOAD", "x" * 15_000)
                      for key in range(keys) for text in "ab"])
         until("dictionaries are evicted", lambda: len(client.call("KEYS", f"{prefix}*")) < keys)
+    client.ok("FLUSHALL SYNC")  # A write may pass while the server still evicts keys of the map.
     script(client, """
         CONFIG SET maxmemory 0 maxmemory-policy noeviction -> OK
         FT.SUGADD k a 1 -> 1

@@ -72,7 +72,7 @@ def check_chain(fixture: ModuleFixture, make: str) -> None:
     until("the chain has it all", lambda: last.ask("GET", "done"))
     for node in (middle, last):
         assert_outcomes(node, "theirs", make)
-    middle.order("REPLICAOF", "NO", "ONE")
+    middle.order("REPLICAOF", "NO", "ONE", *["FORCE"] * (make == "redis"))  # Some of these commands are doubtful.
     fixture.connect(middle).call_all(differing_requests("ours"))
     late.order("REPLICAOF", HOST, middle.port)  # it finds the commands of both masters in the backlog
     for node in (last, late):
