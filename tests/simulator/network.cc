@@ -278,6 +278,7 @@ void Network::tell_shards(size_t machine, Actions& actions) {
     process.role = *actions.role;
     process.synced_ms = 0;
     if (copy != nullptr) copy->change_role(*actions.role);
+    if (actions.role->drops_keys) take_new_id(machine);
     if (process.writer != nullptr) change_role_of_store(machine, *actions.role);
   }
   if (copy == nullptr) {
@@ -297,14 +298,16 @@ void Network::tell_shards(size_t machine, Actions& actions) {
 }
 
 // A node that is reset may take a new id, under which it can return.
+void Network::take_new_id(size_t machine) {
+  Machine& self = machines_[machine];
+  const std::string id = view(machine).myself().id;
+  if (std::exchange(self.id, id) != id) self.voted_epoch = 0;
+}
+
 void Network::change_role_of_store(size_t machine, const action::SetRole& role) {
   Machine& self = machines_[machine];
-  if (role.drops_keys) {
-    const std::string id = view(machine).myself().id;
-    if (std::exchange(self.id, id) != id) self.voted_epoch = 0;
-  } else if (role.is_master && !role.has_backups && !role.was_handed_over) {
+  if (!role.drops_keys && role.is_master && !role.has_backups && !role.was_handed_over)
     self.copy->outdate_entries();
-  }
   self.process.writer->change_role();
 }
 

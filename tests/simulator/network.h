@@ -164,6 +164,7 @@ class Network {
   void note_outcome(size_t machine, const Input& input, const Actions& actions);
   void tick(size_t machine);
   void tell_shards(size_t machine, Actions& actions);
+  void take_new_id(size_t machine);
   void change_role_of_store(size_t machine, const action::SetRole& role);
   void take_answer(size_t machine, uint16_t slot, StreamPosition place);
   void finish(size_t machine, const Actions& actions, const std::string& conf);
