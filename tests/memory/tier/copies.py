@@ -281,6 +281,7 @@ def test_move_damage(fixture: TierFixture) -> None:
     write(source, model := values(100, TAG))
     source.make_cold(*model)
     source.damage(model.pop(bad := f"{TAG}7"))
+    source.order("CONFIG", "SET", "hide-user-data-from-log", "no")
     assert f"(key '{bad}')" in fail_move(fixture, source, target)
     assert moves.owns(source) and source.ask("EXISTS", bad) == 1
     source.order("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")

@@ -25,8 +25,9 @@ def test_manual(fixture: FollowFixture) -> None:
         postgres.sql(statements, "app")
         postgres.kill()
         postgres.start()
-        return subprocess.run([fixture.binary, "--check-config", file], cwd=fixture.folder, capture_output=True,
-                              text=True, check=False).stdout.partition("\n")[2]
+        run = subprocess.run([fixture.binary, "--check-config", file], cwd=fixture.folder, capture_output=True,
+                             text=True, check=False)
+        return re.sub(r"(?m)^implied: .*\n", "", run.stdout).partition("\n")[2]
 
     postgres.sql("CREATE DATABASE app; ALTER SYSTEM SET wal_level = replica")
     schema = ("CREATE TABLE users (id bigint PRIMARY KEY, name text); INSERT INTO users VALUES (7, 'Ada');"
