@@ -29,8 +29,8 @@ Error file_error(const std::string& path, const char* what) {
 }
 
 // Another program may name its files like ours, as in log/20270109.log, and a new log would delete
-// them. A folder with the lock file, or with one file of a log, is ours.
-Status refuse_foreign_folder(const std::string& path) {
+// them. A directory with the lock file, or with one file of a log, is ours.
+Status refuse_foreign_directory(const std::string& path) {
   std::vector<uint32_t> numbers;
   if (access((path + "/" + kLockName).c_str(), F_OK) == 0) return Ok{};
   numbers_in(path, &numbers);
@@ -46,7 +46,7 @@ Status refuse_foreign_folder(const std::string& path) {
   }
   if (foreign.empty()) return Ok{};
   return Error{foreign +
-               ": this is no file of a Cobnut log, and the AOF needs that folder. Give "
+               ": this is no file of a Cobnut log, and the AOF needs that directory. Give "
                "the server another dir"};
 }
 
@@ -108,7 +108,7 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path
   if (directory < 0 && errno == ENOTDIR) return Error{path + ": " + std::string(kLogNameTaken)};
   if (directory < 0) return file_error(path, "cannot open the folder of the data log");
   std::unique_ptr<LogDirectory> opened(new LogDirectory(path, directory));
-  RETURN_IF_ERROR(refuse_foreign_folder(path));
+  RETURN_IF_ERROR(refuse_foreign_directory(path));
   RETURN_IF_ERROR(opened->lock());
   errno =
       sync_parent(path);  // always: an earlier start may have made the directory, and ended then
