@@ -183,13 +183,13 @@ def await_expiry_events(trial: Trial) -> None:
     assert not deaf, f"no SessionExpiredEvent for {RECOVERY_SECONDS} s: {', '.join(deaf)}"
 
 
-def sessions_after_kill(group: Deployment, options: argparse.Namespace, keep_settings: str) -> tuple[Trial, bytes]:
+def sessions_after_kill(group: Deployment, options: argparse.Namespace, *flags: str) -> tuple[Trial, bytes]:
     """Starts Spring Session, and kills the master. Also returns the notify-keyspace-events that Spring has set."""
     if options.control:
         raise SkipTest("only Cobnut has keep-settings")
     secret = pathlib.Path(group.folder, "secret")
     secret.write_text("the secret of this group\n", encoding="ascii")
-    group.flags += ["--keep-settings", keep_settings, "--cluster-secret-file", secret]
+    group.flags += ["--cluster-secret-file", secret, *flags]
     trial = Trial(group, options, SESSIONS, KILL_TIMEOUT_MS)
     await_expiry_events(trial)
     _, events = group.ask("CONFIG", "GET", "notify-keyspace-events")
@@ -202,16 +202,16 @@ def sessions_after_kill(group: Deployment, options: argparse.Namespace, keep_set
 
 @long
 def sessions_kept(group: Deployment, options: argparse.Namespace) -> None:
-    """with keep-settings, Spring Session's CONFIG SET reaches the next master, so it still hears of expired sessions"""
-    trial, events = sessions_after_kill(group, options, "yes")
+    """Spring Session's CONFIG SET reaches the next master, so it still hears of expired sessions"""
+    trial, events = sessions_after_kill(group, options)
     assert group.ask("CONFIG", "GET", "notify-keyspace-events")[1] == events
     await_expiry_events(trial)
 
 
 @long
 def sessions_not_kept(group: Deployment, options: argparse.Namespace) -> None:
-    """without keep-settings, sessions expire without an event until somebody repeats that CONFIG SET"""
-    trial, events = sessions_after_kill(group, options, "no")
+    """with keep-settings no, sessions expire without an event until somebody repeats that CONFIG SET"""
+    trial, events = sessions_after_kill(group, options, "--keep-settings", "no")
     before = {application: set(application.acknowledged) for application in trial.applications}
     trial.await_progress(trial.applications)
     unheard = {application: set(application.acknowledged) - before[application] for application in before}
