@@ -201,7 +201,8 @@ def use_hanging_disks(group: Machines) -> None:
 
 def name_master_port(group: Machines) -> None:
     """A group minds only a master-port that an option names."""
-    group.use_option("master-port", group.members[0].master_port)
+    if group.members[0].is_cobnut:
+        group.use_option("master-port", group.members[0].master_port)
 
 
 def listen_everywhere(group: Machines) -> None:
@@ -232,7 +233,7 @@ FAULTS = {
     "master-port": Fault("has its `master-port` blocked", Victim.block_master_port, name_master_port,
                          has_control=False),
     "dial": Fault("cannot connect to the others", Victim.block_dialing),
-    "dial-new": Fault("cannot open new connections", Victim.block_new_connections),
+    "dial-new": Fault("cannot open new connections", Victim.block_new_connections, name_master_port),
     "full-disk": Fault("has a full disk", Victim.fill_disk, Machines.use_small_disks),
     "low-disk": Fault("is below `min-free-disk`", Victim.fill_disk_nearly, Machines.use_small_disks, has_control=False),
     "broken-disk": Fault("gets `EIO` from its disk", Victim.break_disk, Machines.use_faulty_disks, has_control=False),
