@@ -375,13 +375,14 @@ TEST_CASE("bus: a publication waits in a link that is still opening") {
 
 TEST_CASE("bus: a node that was reset stays out") {
   SimulatedCluster cluster(3, 2);
+  const std::string old_id = cluster[2].id;
   CHECK(cluster.administer(2, Reset{.is_hard = false, .has_keys = true}) == "OK");
   CHECK(cluster[2].process.role.drops_keys);
   cluster.run_for(5 * kT);
   CHECK(cluster.view(2).nodes.size() == 1);
-  CHECK(cluster.view(2).myself().id == cluster[2].id);
+  CHECK(cluster.view(2).myself().id == old_id);
   cluster.administer(2, Reset{.is_hard = true});
-  CHECK(cluster.view(2).myself().id != cluster[2].id);
+  CHECK(cluster.view(2).myself().id != old_id);
   CHECK(cluster.administer(2, BumpEpoch{}) == "BUMPED 1");
   CHECK(cluster.administer(2, BumpEpoch{}) == "STILL 1");
 }

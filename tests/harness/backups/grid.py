@@ -15,7 +15,7 @@ from . import history, network
 
 DISKS = {"always": ["--appendonly", "yes", "--appendfsync", "always"],
          "everysec": ["--appendonly", "yes", "--appendfsync", "everysec"],
-         "none": ["--appendonly", "no"]}
+         "none": ["--appendonly", "no", "--save", ""]}
 
 
 class Shape(NamedTuple):
