@@ -15,7 +15,7 @@ import xml.etree.ElementTree
 from typing import NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-REASONS = ("corrected", "wording", "internals")
+REASONS = ("corrected", "wording", "internals", "default")
 LISTED = re.compile(rf"(\w+ \w+) +({'|'.join(REASONS)}): \S.*")
 VERDICT = re.compile(r"^(ok|FAILED) (\w+)", re.MULTILINE)
 PRELOADS = ("clock_shift", "disk_faults", "tier_faults")

@@ -37,6 +37,9 @@ class Verdict(unittest.TestCase):
         for line in ("maps ttl", "maps ttl  flaky: it fails at times", "maps ttl  wording:"):
             self.assertRaises(ValueError, read_list, line)
 
+    def test_a_changed_default_is_a_reason(self) -> None:
+        self.assertIn("maps ttl", read_list("maps ttl  default: the log hides keys"))
+
     def test_each_list_is_well_formed_and_of_a_release(self) -> None:
         lists = list(pathlib.Path(__file__).parent.glob("*.txt"))
         self.assertTrue(lists)
