@@ -39,10 +39,6 @@ std::string names_for_log(const std::vector<std::string>& names) {
 SettingValues edits_to_apply(const Configuration& adopted, const Configuration& newer,
                              const SettingValues& in_force, const SettingValues& kept) {
   SettingValues edits = adopted.edits_in(newer);
-  // Unless it is written, keep-settings begins with the AOF, and then stays on.
-  if (const SettingName keep{SettingKind::kOption, "keep-settings"};
-      !adopted.entry(keep) && !newer.entry(keep))
-    edits.erase(keep);
   for (auto& [name, value] : edits) {
     const SettingValue before = value_in(adopted.values, name), now = value_in(in_force, name);
     if (kept.contains(name)) {
@@ -314,9 +310,9 @@ Result<ReloadReport> SettingsKeeper::reload(const SettingsAsker& asker) {
   SettingsDraft draft = ledger_.draft_now();
   const SettingValues in_force = values_of(draft.options, draft.users);
   SettingValues edits = edits_to_apply(adopted, *newer, in_force, ledger_.values_under(*newer));
-  // The AOF turns keep-settings on at once, so that needs no restart.
+  // Unless it is written, keep-settings begins with the AOF without a restart, and then stays on.
   if (const SettingName keeps{SettingKind::kOption, "keep-settings"};
-      !newer->entry(keeps) && !adopted.entry(keeps) && value_in(edits, keeps) == "yes")
+      !newer->entry(keeps) && !adopted.entry(keeps) && !draft.options.is_written(keeps.name))
     edits.erase(keeps);
   ReloadReport report = sort_edits(edits, in_force);
   if (newer->renames != adopted.renames) report.needs_restart.emplace_back("rename-command");

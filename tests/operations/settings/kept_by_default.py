@@ -79,6 +79,13 @@ def test_keeping_begins_with_aof(fixture: Settings) -> None:
         assert not server.admits("gone", "pw")
 
 
+def test_reload_names_keeping(fixture: Settings) -> None:
+    """a server that has started with keep-settings no says that it keeps nothing before a restart"""
+    server = fixture.serve(UNSAVED + "appendonly no\nkeep-settings no\n")
+    server.reload(UNSAVED + "appendonly no\n")
+    assert server.reload(AOF)[1] == ["keep-settings"] and server.option("keep-settings") == "no"
+
+
 def test_changes_on_full_disk(fixture: Settings) -> None:
     """changes are in force at once, and saved when there is room; that of a user is not acknowledged before"""
     server = fixture.create(AOF + GONE + "min-free-disk 0\n")
