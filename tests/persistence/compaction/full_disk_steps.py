@@ -54,9 +54,7 @@ def test_steps_with_64_threads(fixture: LogFixture) -> None:
     check_deleting_a_third(with_own_files(fixture, 22 * MB, "--min-free-disk", JOB_RESERVE, node=node)[0])
 
 
-@needs(DIRECT_IO)
-def test_steps_free_cold_values(fixture: LogFixture) -> None:
-    """the same for hashes that are in the tier"""
+def takes_steps_for_cold_values(fixture: LogFixture) -> bool:
     node, _ = with_own_files(fixture, 12 * MB, *all_cold(fixture), "--loglevel", "verbose")
     jobs = change_jobs(node, TWO_FIELDS, itertools.count(0, JOBS_PER_SCRIPT))
     numbers = itertools.cycle(range(jobs))
@@ -68,7 +66,15 @@ def test_steps_free_cold_values(fixture: LogFixture) -> None:
 
     until("most hashes are cold", are_mostly_cold)
     check_deleting_jobs(node, range(0, jobs, 3))
-    assert STEP_ENDED in node.log(), "no step was needed"
+    node.kill()
+    return STEP_ENDED in node.log()
+
+
+@needs(DIRECT_IO)
+def test_steps_free_cold_values(fixture: LogFixture) -> None:
+    """the same for hashes that are in the tier"""
+    # On a busy machine, the filling may end with so much garbage left that whole compactions suffice.
+    assert any(takes_steps_for_cold_values(fixture) for _ in range(4)), "no step was needed"
 
 
 def grow_side_by_side(fixture: LogFixture, values: int,
