@@ -374,7 +374,9 @@ TEST_CASE("log disk: a stop that waits for a new log to be whole ends when the l
   server.set(DiskFault::kSyncHangs);
   kill(server->pid(), SIGTERM);
   CHECK(eventually([&] { return contains(server->output(), "asked to stop"); }));
-  CHECK(client.run({"CONFIG", "SET", "appendonly", "no"}).text() == "OK");
+  // The reply waits for settings.kept on the same disk, so the stop may close the connection first.
+  const std::string reply(client.run({"CONFIG", "SET", "appendonly", "no"}).text());
+  CHECK((reply == "OK" || reply.empty()));
   server.set(DiskFault::kNone);
   CHECK(server->wait_for_end() == 0);
 }
